@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // InFlightFormat is the format and name of the snapshot part that holds a subtask's in-flight records in an unaligned checkpoint (rule X7 of
@@ -42,6 +43,9 @@ func (view *View) inFlightLimit(ref SubtaskRef) int {
 		return 0
 	}
 	if len(view.keptOrders(j.Spec)) > 0 { // the checkpoint proves that the join has the table's changes
+		return 0
+	}
+	if traits.IsSQL(j.Spec) { // its results belong to one cut of the input
 		return 0
 	}
 	share := int(inlineLimit(j)) / 2 / CountSubtasks(j)

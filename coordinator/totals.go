@@ -31,7 +31,20 @@ func BoundTotals(reported []*holdfastv1.OperatorTotals, chain []string) []*holdf
 		}
 		known, room = append(known, bounded), room-len(bounded.Notices)
 	}
-	return addTotals(known)
+	return withHolds(addTotals(known), reported)
+}
+
+// withHolds copies the holds of `from` into new totals. Unlike counts and notices, a hold applies only to its own checkpoint.
+func withHolds(totals, from []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	for _, f := range from {
+		if f.GetHeld() == nil {
+			continue
+		}
+		if i := slices.IndexFunc(totals, func(t *holdfastv1.OperatorTotals) bool { return t.OperatorUid == f.OperatorUid }); i >= 0 {
+			totals[i].Held = &holdfastv1.HeldOutput{Reason: prefix(f.Held.Reason, maxNoticeText), Failing: f.Held.Failing}
+		}
+	}
+	return totals
 }
 
 func prefix(text string, bytes int) string {
@@ -47,6 +60,7 @@ func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *h
 		OperatorUid: a.OperatorUid, RecordsIn: count(a.RecordsIn, b.RecordsIn), RecordsOut: count(a.RecordsOut, b.RecordsOut),
 		Late: count(a.Late, b.Late), LateEmitted: count(a.LateEmitted, b.LateEmitted), Skipped: count(a.Skipped, b.Skipped),
 		DeadLettered: count(a.DeadLettered, b.DeadLettered), Revised: count(a.Revised, b.Revised), Withdrawn: count(a.Withdrawn, b.Withdrawn),
+		StateAdded: count(a.StateAdded, b.StateAdded), StateRemoved: count(a.StateRemoved, b.StateRemoved),
 	}
 	for _, n := range slices.Concat(a.Notices, b.Notices) {
 		if !slices.ContainsFunc(t.Notices, func(kept *holdfastv1.Notice) bool { return kept.Kind == n.GetKind() }) && len(t.Notices) < maxNotices {
@@ -134,7 +148,11 @@ func CurrentTotals(j jobState, reported func(subtaskState) []*holdfastv1.Operato
 		}
 		lists = append(lists, mergeTotals(larger, acked[st.Id], live)) // either may be the newer one
 	})
-	return ofJob(j, withRejected(j, addTotals(lists...)))
+	totals := ofJob(j, withRejected(j, addTotals(lists...)))
+	for _, a := range completedCheckpoint(j).GetAcks() {
+		totals = withHolds(totals, a.Totals)
+	}
+	return totals
 }
 
 // SumLosses adds up the late, skipped and dead-lettered records of all operators and stores the sums in the job's summary.
@@ -149,6 +167,9 @@ func SumLosses(s *holdfastv1.JobSummary, totals []*holdfastv1.OperatorTotals) {
 func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	if !m.Has(feature.OperatorTotals) {
 		return nil
+	}
+	if m.Has(feature.SQLJobs) {
+		return withHolds(addTotals(st.Totals, attempt), attempt)
 	}
 	return addTotals(st.Totals, attempt)
 }

@@ -92,5 +92,6 @@ const (
 	QuietJumps       Feature = 12 // on a quiet input, the watermark jumps past windows that have ended by the clock
 	KeptStops        Feature = 12 // a bounded Kafka source keeps its ends across a savepoint
 	OrderedTables    Feature = 12 // the stream of a table join waits for a table from the same database
+	SQLJobs          Feature = 12 // the nodes run jobs from stored plans, with aligned checkpoints
 	FunctionKinds    Feature = 12 // inputs name the kinds of functions that their records have passed
 )

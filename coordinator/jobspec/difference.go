@@ -85,6 +85,8 @@ func (d *differences) messages(path string, a, b protoreflect.Message) {
 		switch {
 		case f.Name() == "schema" && f.Kind() == protoreflect.StringKind:
 			d.note(path + "the fields of its type have changed")
+		case f.Name() == "sql" || f.Name() == "sql_gate":
+			d.note(path + "its script has changed")
 		case f.IsMap():
 			d.maps(name, x.Map(), y.Map())
 		case f.IsList():

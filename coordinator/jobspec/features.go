@@ -33,6 +33,8 @@ var since = map[protoreflect.FullName]feature.Feature{
 	"holdfast.v1.Operator.built_in":                 feature.Withdrawals,
 	"holdfast.v1.OPERATOR_KIND_BUILT_IN":            feature.Withdrawals,
 	"holdfast.v1.OperatorInput.functions":           feature.FunctionKinds,
+	"holdfast.v1.Operator.sql":                      feature.SQLJobs,
+	"holdfast.v1.SinkSpec.sql_gate":                 feature.SQLJobs,
 	"holdfast.v1.JobSpec.strict_time":               feature.DataTime,
 }
 

@@ -80,6 +80,10 @@ func (j Running) wanted(declared *holdfastv1.JobSpec, uid string) (map[string]bo
 
 // mayHave refuses a parallelism that an operator cannot have.
 func (j Running) mayHave(declared *holdfastv1.JobSpec, o *holdfastv1.Operator, parallelism uint32) *holdfastv1.Error {
+	if o.Sql != nil && parallelism > 1 && slices.Contains(j.Own, o.Uid) {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
+			fmt.Sprintf("operator %q needs all its rows in one subtask; rescale the whole job instead", o.Uid), "field", "parallelism")
+	}
 	if parallelism > o.MaxParallelism {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
 			fmt.Sprintf("operator %q cannot have %d subtasks: its max parallelism, by which its state is divided, is %d", o.Uid, parallelism, o.MaxParallelism), "field", "parallelism")

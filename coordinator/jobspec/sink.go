@@ -65,7 +65,7 @@ func checkPublished(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 	switch {
 	case len(k.Properties) > maxProperties || bytes > maxPropertyBytes:
 		return invalid(field, fmt.Sprintf("sink %q has %d properties of %d bytes, at most %d of %d bytes are allowed", o.Uid, len(k.Properties), bytes, maxProperties, maxPropertyBytes))
-	case coordinator.Gathered(k) && (len(k.Topics) != 1 || k.Topics[0] == "" || k.Managed):
+	case coordinator.Gathered(k) && (len(k.Topics) == 0 || len(k.Topics) > 1 && k.SqlGate == nil || k.Topics[0] == "" || k.Managed):
 		return invalid(field, fmt.Sprintf("sink %q must name exactly one table or directory, which cannot be managed", o.Uid))
 	case coordinator.Gathered(k):
 	case traits.OfSink(k) == nil:

@@ -1524,7 +1524,9 @@ type Operator struct {
 	Schemas map[string]string `protobuf:"bytes,72,rep,name=schemas,proto3" json:"schemas,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Set for an operator that holds provisional values until they are final, if the time of the functions after it waits too
 	// (docs/internals/protocol.md, 16.12). Clusters before version 12 drop it.
-	Hold          *Hold `protobuf:"bytes,73,opt,name=hold,proto3" json:"hold,omitempty"`
+	Hold *Hold `protobuf:"bytes,73,opt,name=hold,proto3" json:"hold,omitempty"`
+	// Set for each operator of a SQL job. Only SubmitSql sets it. From cluster version 12 on.
+	Sql           *SqlOperator `protobuf:"bytes,74,opt,name=sql,proto3" json:"sql,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1685,6 +1687,149 @@ func (x *Operator) GetHold() *Hold {
 	return nil
 }
 
+func (x *Operator) GetSql() *SqlOperator {
+	if x != nil {
+		return x.Sql
+	}
+	return nil
+}
+
+// SqlOperator is an operator's part of a stored plan.
+type SqlOperator struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A holdfast.plan.v1.Operator.
+	Plan []byte `protobuf:"bytes,1,opt,name=plan,proto3" json:"plan,omitempty"`
+	// The operator's part of the query, for people.
+	Description string `protobuf:"bytes,2,opt,name=description,proto3" json:"description,omitempty"`
+	// Set for the job's first operator, so that savepoints have it too.
+	Script        *SqlScript `protobuf:"bytes,3,opt,name=script,proto3" json:"script,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SqlOperator) Reset() {
+	*x = SqlOperator{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SqlOperator) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SqlOperator) ProtoMessage() {}
+
+func (x *SqlOperator) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SqlOperator.ProtoReflect.Descriptor instead.
+func (*SqlOperator) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SqlOperator) GetPlan() []byte {
+	if x != nil {
+		return x.Plan
+	}
+	return nil
+}
+
+func (x *SqlOperator) GetDescription() string {
+	if x != nil {
+		return x.Description
+	}
+	return ""
+}
+
+func (x *SqlOperator) GetScript() *SqlScript {
+	if x != nil {
+		return x.Script
+	}
+	return nil
+}
+
+// SqlScript is what a SQL job keeps of its script, besides its operators.
+type SqlScript struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A hash of the text and of what its names refer to. A script with the same hash uses the stored plan.
+	Digest string `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"`
+	// A holdfast.plan.v1.Session.
+	Session []byte `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
+	// The job's settings from SET, and those of the request, which override them.
+	Settings      map[string]string `protobuf:"bytes,3,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Overrides     map[string]string `protobuf:"bytes,4,rep,name=overrides,proto3" json:"overrides,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SqlScript) Reset() {
+	*x = SqlScript{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SqlScript) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SqlScript) ProtoMessage() {}
+
+func (x *SqlScript) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SqlScript.ProtoReflect.Descriptor instead.
+func (*SqlScript) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *SqlScript) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+func (x *SqlScript) GetSession() []byte {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *SqlScript) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *SqlScript) GetOverrides() map[string]string {
+	if x != nil {
+		return x.Overrides
+	}
+	return nil
+}
+
 // Hold describes final(), or an operator like it that a client has added before a consumer that cannot take a result back.
 type Hold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1698,7 +1843,7 @@ type Hold struct {
 
 func (x *Hold) Reset() {
 	*x = Hold{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1855,7 @@ func (x *Hold) String() string {
 func (*Hold) ProtoMessage() {}
 
 func (x *Hold) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[2]
+	mi := &file_holdfast_v1_job_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1868,7 @@ func (x *Hold) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hold.ProtoReflect.Descriptor instead.
 func (*Hold) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Hold) GetLongestWaitMs() uint64 {
@@ -1751,7 +1896,7 @@ type BuiltIn struct {
 
 func (x *BuiltIn) Reset() {
 	*x = BuiltIn{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1763,7 +1908,7 @@ func (x *BuiltIn) String() string {
 func (*BuiltIn) ProtoMessage() {}
 
 func (x *BuiltIn) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[3]
+	mi := &file_holdfast_v1_job_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1776,7 +1921,7 @@ func (x *BuiltIn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BuiltIn.ProtoReflect.Descriptor instead.
 func (*BuiltIn) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *BuiltIn) GetName() string {
@@ -1826,7 +1971,7 @@ type OperatorDefinition struct {
 
 func (x *OperatorDefinition) Reset() {
 	*x = OperatorDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +1983,7 @@ func (x *OperatorDefinition) String() string {
 func (*OperatorDefinition) ProtoMessage() {}
 
 func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[4]
+	mi := &file_holdfast_v1_job_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +1996,7 @@ func (x *OperatorDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorDefinition.ProtoReflect.Descriptor instead.
 func (*OperatorDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *OperatorDefinition) GetKind() OperatorKind {
@@ -1970,7 +2115,7 @@ type WindowDefinition struct {
 
 func (x *WindowDefinition) Reset() {
 	*x = WindowDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1982,7 +2127,7 @@ func (x *WindowDefinition) String() string {
 func (*WindowDefinition) ProtoMessage() {}
 
 func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[5]
+	mi := &file_holdfast_v1_job_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1995,7 +2140,7 @@ func (x *WindowDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowDefinition.ProtoReflect.Descriptor instead.
 func (*WindowDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WindowDefinition) GetSizeMs() uint64 {
@@ -2076,7 +2221,7 @@ type AggregateDefinition struct {
 
 func (x *AggregateDefinition) Reset() {
 	*x = AggregateDefinition{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2088,7 +2233,7 @@ func (x *AggregateDefinition) String() string {
 func (*AggregateDefinition) ProtoMessage() {}
 
 func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[6]
+	mi := &file_holdfast_v1_job_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2101,7 +2246,7 @@ func (x *AggregateDefinition) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateDefinition.ProtoReflect.Descriptor instead.
 func (*AggregateDefinition) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AggregateDefinition) GetName() string {
@@ -2139,14 +2284,19 @@ type OperatorTotals struct {
 	// The operator's notices. Only the first notice of each kind is kept.
 	Notices []*Notice `protobuf:"bytes,9,rep,name=notices,proto3" json:"notices,omitempty"`
 	// Provisional results that were taken back, whether or not another result replaced them. From cluster version 11 on.
-	Withdrawn     uint64 `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	Withdrawn uint64 `protobuf:"varint,20,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`
+	// Set if an operator of a SQL job kept its output back at the newest checkpoint. From cluster version 12 on.
+	Held *HeldOutput `protobuf:"bytes,21,opt,name=held,proto3" json:"held,omitempty"`
+	// The bytes that an operator of a SQL job has added to its state and removed from it, before compression.
+	StateAdded    uint64 `protobuf:"varint,22,opt,name=state_added,json=stateAdded,proto3" json:"state_added,omitempty"`
+	StateRemoved  uint64 `protobuf:"varint,23,opt,name=state_removed,json=stateRemoved,proto3" json:"state_removed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *OperatorTotals) Reset() {
 	*x = OperatorTotals{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2158,7 +2308,7 @@ func (x *OperatorTotals) String() string {
 func (*OperatorTotals) ProtoMessage() {}
 
 func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[7]
+	mi := &file_holdfast_v1_job_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2171,7 +2321,7 @@ func (x *OperatorTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorTotals.ProtoReflect.Descriptor instead.
 func (*OperatorTotals) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *OperatorTotals) GetOperatorUid() string {
@@ -2244,6 +2394,81 @@ func (x *OperatorTotals) GetWithdrawn() uint64 {
 	return 0
 }
 
+func (x *OperatorTotals) GetHeld() *HeldOutput {
+	if x != nil {
+		return x.Held
+	}
+	return nil
+}
+
+func (x *OperatorTotals) GetStateAdded() uint64 {
+	if x != nil {
+		return x.StateAdded
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetStateRemoved() uint64 {
+	if x != nil {
+		return x.StateRemoved
+	}
+	return 0
+}
+
+// HeldOutput says why the results of a SQL job are not current.
+type HeldOutput struct {
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Reason string                 `protobuf:"bytes,1,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Set if the query fails on its current input, so that only a change of the input lifts the hold.
+	Failing       bool `protobuf:"varint,2,opt,name=failing,proto3" json:"failing,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *HeldOutput) Reset() {
+	*x = HeldOutput{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *HeldOutput) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*HeldOutput) ProtoMessage() {}
+
+func (x *HeldOutput) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use HeldOutput.ProtoReflect.Descriptor instead.
+func (*HeldOutput) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *HeldOutput) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *HeldOutput) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
 // Notice is something that the user should know about the results of an operator.
 type Notice struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2257,7 +2482,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2269,7 +2494,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[8]
+	mi := &file_holdfast_v1_job_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2282,7 +2507,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Notice) GetKind() string {
@@ -2326,7 +2551,7 @@ type WatermarkStrategy struct {
 
 func (x *WatermarkStrategy) Reset() {
 	*x = WatermarkStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2338,7 +2563,7 @@ func (x *WatermarkStrategy) String() string {
 func (*WatermarkStrategy) ProtoMessage() {}
 
 func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[9]
+	mi := &file_holdfast_v1_job_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2351,7 +2576,7 @@ func (x *WatermarkStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkStrategy.ProtoReflect.Descriptor instead.
 func (*WatermarkStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *WatermarkStrategy) GetMaxOutOfOrdernessMs() uint64 {
@@ -2423,7 +2648,7 @@ type Elsewhere struct {
 
 func (x *Elsewhere) Reset() {
 	*x = Elsewhere{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2435,7 +2660,7 @@ func (x *Elsewhere) String() string {
 func (*Elsewhere) ProtoMessage() {}
 
 func (x *Elsewhere) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[10]
+	mi := &file_holdfast_v1_job_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2448,7 +2673,7 @@ func (x *Elsewhere) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Elsewhere.ProtoReflect.Descriptor instead.
 func (*Elsewhere) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Elsewhere) GetInputType() string {
@@ -2484,7 +2709,7 @@ type OperatorInput struct {
 
 func (x *OperatorInput) Reset() {
 	*x = OperatorInput{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2496,7 +2721,7 @@ func (x *OperatorInput) String() string {
 func (*OperatorInput) ProtoMessage() {}
 
 func (x *OperatorInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[11]
+	mi := &file_holdfast_v1_job_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2509,7 +2734,7 @@ func (x *OperatorInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorInput.ProtoReflect.Descriptor instead.
 func (*OperatorInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *OperatorInput) GetOperatorUid() string {
@@ -2559,7 +2784,7 @@ type KeyType struct {
 
 func (x *KeyType) Reset() {
 	*x = KeyType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2571,7 +2796,7 @@ func (x *KeyType) String() string {
 func (*KeyType) ProtoMessage() {}
 
 func (x *KeyType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[12]
+	mi := &file_holdfast_v1_job_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2584,7 +2809,7 @@ func (x *KeyType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyType.ProtoReflect.Descriptor instead.
 func (*KeyType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *KeyType) GetOperatorUid() string {
@@ -2629,7 +2854,7 @@ type StateDescriptor struct {
 
 func (x *StateDescriptor) Reset() {
 	*x = StateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2866,7 @@ func (x *StateDescriptor) String() string {
 func (*StateDescriptor) ProtoMessage() {}
 
 func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[13]
+	mi := &file_holdfast_v1_job_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2879,7 @@ func (x *StateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateDescriptor.ProtoReflect.Descriptor instead.
 func (*StateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *StateDescriptor) GetName() string {
@@ -2733,7 +2958,7 @@ type MigratedType struct {
 
 func (x *MigratedType) Reset() {
 	*x = MigratedType{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2745,7 +2970,7 @@ func (x *MigratedType) String() string {
 func (*MigratedType) ProtoMessage() {}
 
 func (x *MigratedType) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[14]
+	mi := &file_holdfast_v1_job_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2758,7 +2983,7 @@ func (x *MigratedType) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MigratedType.ProtoReflect.Descriptor instead.
 func (*MigratedType) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *MigratedType) GetTypeVersion() uint32 {
@@ -2798,7 +3023,7 @@ type OperatorStateDescriptor struct {
 
 func (x *OperatorStateDescriptor) Reset() {
 	*x = OperatorStateDescriptor{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2810,7 +3035,7 @@ func (x *OperatorStateDescriptor) String() string {
 func (*OperatorStateDescriptor) ProtoMessage() {}
 
 func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[15]
+	mi := &file_holdfast_v1_job_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2823,7 +3048,7 @@ func (x *OperatorStateDescriptor) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStateDescriptor.ProtoReflect.Descriptor instead.
 func (*OperatorStateDescriptor) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *OperatorStateDescriptor) GetName() string {
@@ -2888,7 +3113,7 @@ type StateTtl struct {
 
 func (x *StateTtl) Reset() {
 	*x = StateTtl{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2900,7 +3125,7 @@ func (x *StateTtl) String() string {
 func (*StateTtl) ProtoMessage() {}
 
 func (x *StateTtl) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[16]
+	mi := &file_holdfast_v1_job_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2913,7 +3138,7 @@ func (x *StateTtl) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTtl.ProtoReflect.Descriptor instead.
 func (*StateTtl) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StateTtl) GetTtlMs() uint64 {
@@ -2959,7 +3184,7 @@ type SourceSpec struct {
 
 func (x *SourceSpec) Reset() {
 	*x = SourceSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2971,7 +3196,7 @@ func (x *SourceSpec) String() string {
 func (*SourceSpec) ProtoMessage() {}
 
 func (x *SourceSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[17]
+	mi := &file_holdfast_v1_job_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2984,7 +3209,7 @@ func (x *SourceSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceSpec.ProtoReflect.Descriptor instead.
 func (*SourceSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *SourceSpec) GetConnector() string {
@@ -3054,7 +3279,7 @@ type SourceTraits struct {
 
 func (x *SourceTraits) Reset() {
 	*x = SourceTraits{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3066,7 +3291,7 @@ func (x *SourceTraits) String() string {
 func (*SourceTraits) ProtoMessage() {}
 
 func (x *SourceTraits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[18]
+	mi := &file_holdfast_v1_job_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3079,7 +3304,7 @@ func (x *SourceTraits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTraits.ProtoReflect.Descriptor instead.
 func (*SourceTraits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *SourceTraits) GetBounded() bool {
@@ -3154,14 +3379,16 @@ type SinkSpec struct {
 	// with the job's state. From cluster version 6 on.
 	Managed bool `protobuf:"varint,60,opt,name=managed,proto3" json:"managed,omitempty"`
 	// How the sink behaves. Set for an EXACTLY_ONCE sink, in the same way as SourceSpec.traits.
-	Traits        *SinkTraits `protobuf:"bytes,5,opt,name=traits,proto3" json:"traits,omitempty"`
+	Traits *SinkTraits `protobuf:"bytes,5,opt,name=traits,proto3" json:"traits,omitempty"`
+	// For a sink of a SQL job: the holdfast.plan.v1.Operator that describes its records. From cluster version 12 on.
+	SqlGate       []byte `protobuf:"bytes,6,opt,name=sql_gate,json=sqlGate,proto3" json:"sql_gate,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SinkSpec) Reset() {
 	*x = SinkSpec{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3173,7 +3400,7 @@ func (x *SinkSpec) String() string {
 func (*SinkSpec) ProtoMessage() {}
 
 func (x *SinkSpec) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[19]
+	mi := &file_holdfast_v1_job_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3186,7 +3413,7 @@ func (x *SinkSpec) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkSpec.ProtoReflect.Descriptor instead.
 func (*SinkSpec) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SinkSpec) GetConnector() string {
@@ -3231,6 +3458,13 @@ func (x *SinkSpec) GetTraits() *SinkTraits {
 	return nil
 }
 
+func (x *SinkSpec) GetSqlGate() []byte {
+	if x != nil {
+		return x.SqlGate
+	}
+	return nil
+}
+
 // SinkTraits say how an exactly-once sink behaves, so that the cluster need not know its connector.
 type SinkTraits struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3254,7 +3488,7 @@ type SinkTraits struct {
 
 func (x *SinkTraits) Reset() {
 	*x = SinkTraits{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3266,7 +3500,7 @@ func (x *SinkTraits) String() string {
 func (*SinkTraits) ProtoMessage() {}
 
 func (x *SinkTraits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[20]
+	mi := &file_holdfast_v1_job_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3279,7 +3513,7 @@ func (x *SinkTraits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkTraits.ProtoReflect.Descriptor instead.
 func (*SinkTraits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SinkTraits) GetGathered() bool {
@@ -3363,7 +3597,7 @@ type CheckpointConfig struct {
 
 func (x *CheckpointConfig) Reset() {
 	*x = CheckpointConfig{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3375,7 +3609,7 @@ func (x *CheckpointConfig) String() string {
 func (*CheckpointConfig) ProtoMessage() {}
 
 func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[21]
+	mi := &file_holdfast_v1_job_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3388,7 +3622,7 @@ func (x *CheckpointConfig) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointConfig.ProtoReflect.Descriptor instead.
 func (*CheckpointConfig) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *CheckpointConfig) GetIntervalMs() uint64 {
@@ -3492,7 +3726,7 @@ type RestartStrategy struct {
 
 func (x *RestartStrategy) Reset() {
 	*x = RestartStrategy{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3504,7 +3738,7 @@ func (x *RestartStrategy) String() string {
 func (*RestartStrategy) ProtoMessage() {}
 
 func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[22]
+	mi := &file_holdfast_v1_job_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3517,7 +3751,7 @@ func (x *RestartStrategy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestartStrategy.ProtoReflect.Descriptor instead.
 func (*RestartStrategy) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *RestartStrategy) GetStrategy() isRestartStrategy_Strategy {
@@ -3599,7 +3833,7 @@ type NoRestart struct {
 
 func (x *NoRestart) Reset() {
 	*x = NoRestart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3611,7 +3845,7 @@ func (x *NoRestart) String() string {
 func (*NoRestart) ProtoMessage() {}
 
 func (x *NoRestart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[23]
+	mi := &file_holdfast_v1_job_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3624,7 +3858,7 @@ func (x *NoRestart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoRestart.ProtoReflect.Descriptor instead.
 func (*NoRestart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
 }
 
 type FixedDelay struct {
@@ -3638,7 +3872,7 @@ type FixedDelay struct {
 
 func (x *FixedDelay) Reset() {
 	*x = FixedDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3650,7 +3884,7 @@ func (x *FixedDelay) String() string {
 func (*FixedDelay) ProtoMessage() {}
 
 func (x *FixedDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[24]
+	mi := &file_holdfast_v1_job_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3663,7 +3897,7 @@ func (x *FixedDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FixedDelay.ProtoReflect.Descriptor instead.
 func (*FixedDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FixedDelay) GetAttempts() uint32 {
@@ -3695,7 +3929,7 @@ type FailureRate struct {
 
 func (x *FailureRate) Reset() {
 	*x = FailureRate{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3707,7 +3941,7 @@ func (x *FailureRate) String() string {
 func (*FailureRate) ProtoMessage() {}
 
 func (x *FailureRate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[25]
+	mi := &file_holdfast_v1_job_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3720,7 +3954,7 @@ func (x *FailureRate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureRate.ProtoReflect.Descriptor instead.
 func (*FailureRate) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *FailureRate) GetMaxFailuresPerInterval() uint32 {
@@ -3761,7 +3995,7 @@ type ExponentialDelay struct {
 
 func (x *ExponentialDelay) Reset() {
 	*x = ExponentialDelay{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3773,7 +4007,7 @@ func (x *ExponentialDelay) String() string {
 func (*ExponentialDelay) ProtoMessage() {}
 
 func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[26]
+	mi := &file_holdfast_v1_job_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3786,7 +4020,7 @@ func (x *ExponentialDelay) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExponentialDelay.ProtoReflect.Descriptor instead.
 func (*ExponentialDelay) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ExponentialDelay) GetInitialBackoffMs() uint64 {
@@ -3849,7 +4083,7 @@ type StateBackend struct {
 
 func (x *StateBackend) Reset() {
 	*x = StateBackend{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3861,7 +4095,7 @@ func (x *StateBackend) String() string {
 func (*StateBackend) ProtoMessage() {}
 
 func (x *StateBackend) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[27]
+	mi := &file_holdfast_v1_job_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3874,7 +4108,7 @@ func (x *StateBackend) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateBackend.ProtoReflect.Descriptor instead.
 func (*StateBackend) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *StateBackend) GetName() string {
@@ -3936,7 +4170,7 @@ type SubmitRequest struct {
 
 func (x *SubmitRequest) Reset() {
 	*x = SubmitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3948,7 +4182,7 @@ func (x *SubmitRequest) String() string {
 func (*SubmitRequest) ProtoMessage() {}
 
 func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[28]
+	mi := &file_holdfast_v1_job_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3961,7 +4195,7 @@ func (x *SubmitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitRequest.ProtoReflect.Descriptor instead.
 func (*SubmitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *SubmitRequest) GetSpec() *JobSpec {
@@ -4061,7 +4295,7 @@ type RestoreFrom struct {
 
 func (x *RestoreFrom) Reset() {
 	*x = RestoreFrom{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4073,7 +4307,7 @@ func (x *RestoreFrom) String() string {
 func (*RestoreFrom) ProtoMessage() {}
 
 func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[29]
+	mi := &file_holdfast_v1_job_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4086,7 +4320,7 @@ func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreFrom.ProtoReflect.Descriptor instead.
 func (*RestoreFrom) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *RestoreFrom) GetPath() string {
@@ -4159,7 +4393,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4171,7 +4405,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[30]
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4184,7 +4418,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SubmitResponse) GetJobId() string {
@@ -4273,7 +4507,7 @@ type SinkGuarantee struct {
 
 func (x *SinkGuarantee) Reset() {
 	*x = SinkGuarantee{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4285,7 +4519,7 @@ func (x *SinkGuarantee) String() string {
 func (*SinkGuarantee) ProtoMessage() {}
 
 func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[31]
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4298,7 +4532,7 @@ func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkGuarantee.ProtoReflect.Descriptor instead.
 func (*SinkGuarantee) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SinkGuarantee) GetOperatorUid() string {
@@ -4334,7 +4568,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4346,7 +4580,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[32]
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4359,7 +4593,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -4391,7 +4625,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4403,7 +4637,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4416,7 +4650,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -4460,7 +4694,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4472,7 +4706,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4485,7 +4719,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -4519,7 +4753,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4531,7 +4765,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4544,7 +4778,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -4590,7 +4824,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4602,7 +4836,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4615,7 +4849,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 type ListResponse struct {
@@ -4627,7 +4861,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4639,7 +4873,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4652,7 +4886,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -4695,7 +4929,7 @@ type JobSummary struct {
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4707,7 +4941,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4720,7 +4954,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -4859,7 +5093,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4871,7 +5105,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4884,7 +5118,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -4910,7 +5144,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4922,7 +5156,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4935,7 +5169,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -4985,7 +5219,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4997,7 +5231,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5010,7 +5244,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -5098,7 +5332,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5110,7 +5344,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5123,7 +5357,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -5164,7 +5398,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5176,7 +5410,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5189,7 +5423,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -5208,7 +5442,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5220,7 +5454,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5233,7 +5467,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -5291,7 +5525,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5303,7 +5537,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5316,7 +5550,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -5476,7 +5710,7 @@ type ReplicationSlot struct {
 
 func (x *ReplicationSlot) Reset() {
 	*x = ReplicationSlot{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5488,7 +5722,7 @@ func (x *ReplicationSlot) String() string {
 func (*ReplicationSlot) ProtoMessage() {}
 
 func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5501,7 +5735,7 @@ func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationSlot.ProtoReflect.Descriptor instead.
 func (*ReplicationSlot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReplicationSlot) GetOperatorUid() string {
@@ -5556,7 +5790,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5568,7 +5802,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5581,7 +5815,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Reading) GetId() string {
@@ -5625,7 +5859,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5637,7 +5871,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5650,7 +5884,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -5682,7 +5916,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5694,7 +5928,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5707,7 +5941,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -5764,7 +5998,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5776,7 +6010,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5789,7 +6023,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -5921,7 +6155,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5933,7 +6167,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5946,7 +6180,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -6125,7 +6359,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6137,7 +6371,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6150,7 +6384,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -6304,7 +6538,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6316,7 +6550,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6329,7 +6563,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -6410,7 +6644,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6422,7 +6656,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6435,7 +6669,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -6577,7 +6811,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6589,7 +6823,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6602,7 +6836,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -6634,7 +6868,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6646,7 +6880,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6659,7 +6893,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *StateSize) GetName() string {
@@ -6717,7 +6951,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6729,7 +6963,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6742,7 +6976,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -6823,7 +7057,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6835,7 +7069,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6848,7 +7082,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -6911,7 +7145,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6923,7 +7157,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6936,7 +7170,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *Position) GetTopic() string {
@@ -7009,7 +7243,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7021,7 +7255,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7034,7 +7268,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -7069,7 +7303,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7081,7 +7315,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7094,7 +7328,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -7125,7 +7359,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7137,7 +7371,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7150,7 +7384,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -7183,7 +7417,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7195,7 +7429,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7208,7 +7442,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -7229,7 +7463,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7241,7 +7475,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7254,7 +7488,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -7281,7 +7515,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7293,7 +7527,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7306,7 +7540,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -7336,7 +7570,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7348,7 +7582,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7361,7 +7595,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -7398,7 +7632,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7410,7 +7644,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7423,7 +7657,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -7465,7 +7699,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7477,7 +7711,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7490,7 +7724,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -7540,7 +7774,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7552,7 +7786,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7565,7 +7799,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -7599,7 +7833,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7611,7 +7845,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7624,7 +7858,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -7643,7 +7877,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7655,7 +7889,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7668,7 +7902,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -7687,7 +7921,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7699,7 +7933,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7712,7 +7946,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -7735,7 +7969,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7747,7 +7981,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7760,7 +7994,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -7800,7 +8034,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7812,7 +8046,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7825,7 +8059,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -7846,7 +8080,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7858,7 +8092,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7871,7 +8105,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -7905,7 +8139,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7917,7 +8151,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7930,7 +8164,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -7958,7 +8192,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7970,7 +8204,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7983,7 +8217,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -8011,7 +8245,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8023,7 +8257,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8036,7 +8270,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -8065,7 +8299,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8077,7 +8311,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8090,7 +8324,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -8127,7 +8361,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8139,7 +8373,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8152,7 +8386,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -8216,7 +8450,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8228,7 +8462,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8241,7 +8475,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -8381,7 +8615,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8393,7 +8627,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8406,7 +8640,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -8501,7 +8735,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8513,7 +8747,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8526,7 +8760,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -8685,7 +8919,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8697,7 +8931,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8710,7 +8944,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -8820,7 +9054,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8832,7 +9066,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8845,7 +9079,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -8864,7 +9098,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8876,7 +9110,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8889,7 +9123,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -8913,7 +9147,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8925,7 +9159,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8938,7 +9172,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -8977,7 +9211,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8989,7 +9223,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9002,7 +9236,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 type RedirectSinkRequest struct {
@@ -9024,7 +9258,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9036,7 +9270,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9049,7 +9283,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -9102,7 +9336,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9114,7 +9348,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9127,7 +9361,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 type DiscardOutputRequest struct {
@@ -9146,7 +9380,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9158,7 +9392,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9171,7 +9405,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -9217,7 +9451,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9229,7 +9463,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9242,7 +9476,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 type ReadOutputRequest struct {
@@ -9259,7 +9493,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9271,7 +9505,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9284,7 +9518,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -9327,7 +9561,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9339,7 +9573,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9352,7 +9586,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -9392,7 +9626,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9404,7 +9638,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9417,7 +9651,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -9459,7 +9693,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9471,7 +9705,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9484,7 +9718,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -9513,7 +9747,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9525,7 +9759,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9538,7 +9772,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -9571,7 +9805,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9583,7 +9817,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9596,7 +9830,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -9622,7 +9856,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9634,7 +9868,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9647,7 +9881,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -9701,7 +9935,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9713,7 +9947,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9726,7 +9960,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -9768,7 +10002,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9780,7 +10014,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9793,7 +10027,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -9823,7 +10057,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9835,7 +10069,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9848,7 +10082,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -9895,7 +10129,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9907,7 +10141,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9920,7 +10154,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -10005,7 +10239,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10017,7 +10251,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10030,7 +10264,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -10049,7 +10283,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10061,7 +10295,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10074,7 +10308,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -10098,7 +10332,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10110,7 +10344,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10123,7 +10357,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -10164,7 +10398,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10176,7 +10410,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10189,7 +10423,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -10207,7 +10441,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[108]
+	mi := &file_holdfast_v1_job_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10219,7 +10453,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[108]
+	mi := &file_holdfast_v1_job_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10232,7 +10466,282 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{111}
+}
+
+type SubmitSqlRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The statements, at most 1 MiB.
+	Text string `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// The job's name. If empty, the job is named after its first view or target.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The properties of the connector `postgres` for the database in which names resolve, if there is one.
+	Database map[string]string `protobuf:"bytes,3,rep,name=database,proto3" json:"database,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The directory against which relative paths resolve.
+	Directory string `protobuf:"bytes,4,opt,name=directory,proto3" json:"directory,omitempty"`
+	// Job settings by their keys. They override those of SET.
+	Settings map[string]string `protobuf:"bytes,5,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// Replace the job of this name by one without state, which reads the sources again.
+	Rebuild bool `protobuf:"varint,6,opt,name=rebuild,proto3" json:"rebuild,omitempty"`
+	// An id of at most 64 characters that makes this call safe to repeat. If empty, the node generates one.
+	RequestId string `protobuf:"bytes,7,opt,name=request_id,json=requestId,proto3" json:"request_id,omitempty"`
+	// Instead of running a script, end the SQL job `name`, and drop its state and its replication slots. Its results stay.
+	Remove        bool `protobuf:"varint,8,opt,name=remove,proto3" json:"remove,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubmitSqlRequest) Reset() {
+	*x = SubmitSqlRequest{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[112]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubmitSqlRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubmitSqlRequest) ProtoMessage() {}
+
+func (x *SubmitSqlRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[112]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubmitSqlRequest.ProtoReflect.Descriptor instead.
+func (*SubmitSqlRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{112}
+}
+
+func (x *SubmitSqlRequest) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *SubmitSqlRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SubmitSqlRequest) GetDatabase() map[string]string {
+	if x != nil {
+		return x.Database
+	}
+	return nil
+}
+
+func (x *SubmitSqlRequest) GetDirectory() string {
+	if x != nil {
+		return x.Directory
+	}
+	return ""
+}
+
+func (x *SubmitSqlRequest) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *SubmitSqlRequest) GetRebuild() bool {
+	if x != nil {
+		return x.Rebuild
+	}
+	return false
+}
+
+func (x *SubmitSqlRequest) GetRequestId() string {
+	if x != nil {
+		return x.RequestId
+	}
+	return ""
+}
+
+func (x *SubmitSqlRequest) GetRemove() bool {
+	if x != nil {
+		return x.Remove
+	}
+	return false
+}
+
+type SubmitSqlResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's name. Its id is empty if the script has submitted no job.
+	Name  string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	JobId string `protobuf:"bytes,2,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	// Set if the job was already running with this plan and these settings.
+	Joined bool `protobuf:"varint,3,opt,name=joined,proto3" json:"joined,omitempty"`
+	// Set if the job ends by itself.
+	Bounded  bool     `protobuf:"varint,4,opt,name=bounded,proto3" json:"bounded,omitempty"`
+	Warnings []string `protobuf:"bytes,5,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The output of EXPLAIN.
+	Explanation string `protobuf:"bytes,6,opt,name=explanation,proto3" json:"explanation,omitempty"`
+	// The tables that DROP has removed.
+	Dropped []string `protobuf:"bytes,7,rep,name=dropped,proto3" json:"dropped,omitempty"`
+	// For a bare SELECT: the sink whose rows the caller takes from DeliveryService. The job is cancelled if nobody does.
+	OutputUid     string       `protobuf:"bytes,8,opt,name=output_uid,json=outputUid,proto3" json:"output_uid,omitempty"`
+	Columns       []*SqlColumn `protobuf:"bytes,9,rep,name=columns,proto3" json:"columns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SubmitSqlResponse) Reset() {
+	*x = SubmitSqlResponse{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[113]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SubmitSqlResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SubmitSqlResponse) ProtoMessage() {}
+
+func (x *SubmitSqlResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[113]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SubmitSqlResponse.ProtoReflect.Descriptor instead.
+func (*SubmitSqlResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{113}
+}
+
+func (x *SubmitSqlResponse) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SubmitSqlResponse) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *SubmitSqlResponse) GetJoined() bool {
+	if x != nil {
+		return x.Joined
+	}
+	return false
+}
+
+func (x *SubmitSqlResponse) GetBounded() bool {
+	if x != nil {
+		return x.Bounded
+	}
+	return false
+}
+
+func (x *SubmitSqlResponse) GetWarnings() []string {
+	if x != nil {
+		return x.Warnings
+	}
+	return nil
+}
+
+func (x *SubmitSqlResponse) GetExplanation() string {
+	if x != nil {
+		return x.Explanation
+	}
+	return ""
+}
+
+func (x *SubmitSqlResponse) GetDropped() []string {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
+func (x *SubmitSqlResponse) GetOutputUid() string {
+	if x != nil {
+		return x.OutputUid
+	}
+	return ""
+}
+
+func (x *SubmitSqlResponse) GetColumns() []*SqlColumn {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
+}
+
+type SqlColumn struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// PostgreSQL's name of the type.
+	Type          string `protobuf:"bytes,2,opt,name=type,proto3" json:"type,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SqlColumn) Reset() {
+	*x = SqlColumn{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[114]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SqlColumn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SqlColumn) ProtoMessage() {}
+
+func (x *SqlColumn) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[114]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SqlColumn.ProtoReflect.Descriptor instead.
+func (*SqlColumn) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{114}
+}
+
+func (x *SqlColumn) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SqlColumn) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
 }
 
 var File_holdfast_v1_job_proto protoreflect.FileDescriptor
@@ -10251,7 +10760,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x06 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\x12\x1f\n" +
 	"\vstrict_time\x18\a \x01(\bR\n" +
 	"strictTime\x12%\n" +
-	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\x84\a\n" +
+	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\xb0\a\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -10274,8 +10783,24 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"definition\x12/\n" +
 	"\bbuilt_in\x18G \x01(\v2\x14.holdfast.v1.BuiltInR\abuiltIn\x12<\n" +
 	"\aschemas\x18H \x03(\v2\".holdfast.v1.Operator.SchemasEntryR\aschemas\x12%\n" +
-	"\x04hold\x18I \x01(\v2\x11.holdfast.v1.HoldR\x04hold\x1a:\n" +
+	"\x04hold\x18I \x01(\v2\x11.holdfast.v1.HoldR\x04hold\x12*\n" +
+	"\x03sql\x18J \x01(\v2\x18.holdfast.v1.SqlOperatorR\x03sql\x1a:\n" +
 	"\fSchemasEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"s\n" +
+	"\vSqlOperator\x12\x12\n" +
+	"\x04plan\x18\x01 \x01(\fR\x04plan\x12 \n" +
+	"\vdescription\x18\x02 \x01(\tR\vdescription\x12.\n" +
+	"\x06script\x18\x03 \x01(\v2\x16.holdfast.v1.SqlScriptR\x06script\"\xbf\x02\n" +
+	"\tSqlScript\x12\x16\n" +
+	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x18\n" +
+	"\asession\x18\x02 \x01(\fR\asession\x12@\n" +
+	"\bsettings\x18\x03 \x03(\v2$.holdfast.v1.SqlScript.SettingsEntryR\bsettings\x12C\n" +
+	"\toverrides\x18\x04 \x03(\v2%.holdfast.v1.SqlScript.OverridesEntryR\toverrides\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a<\n" +
+	"\x0eOverridesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"J\n" +
 	"\x04Hold\x12&\n" +
@@ -10322,7 +10847,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06months\x18\t \x01(\rR\x06months\"=\n" +
 	"\x13AggregateDefinition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04kind\x18\x02 \x01(\tR\x04kind\"\xd0\x02\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\"\xc3\x03\n" +
 	"\x0eOperatorTotals\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
 	"\n" +
@@ -10335,7 +10860,15 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\rdead_lettered\x18\a \x01(\x04R\fdeadLettered\x12\x18\n" +
 	"\arevised\x18\b \x01(\x04R\arevised\x12-\n" +
 	"\anotices\x18\t \x03(\v2\x13.holdfast.v1.NoticeR\anotices\x12\x1c\n" +
-	"\twithdrawn\x18\x14 \x01(\x04R\twithdrawn\"0\n" +
+	"\twithdrawn\x18\x14 \x01(\x04R\twithdrawn\x12+\n" +
+	"\x04held\x18\x15 \x01(\v2\x17.holdfast.v1.HeldOutputR\x04held\x12\x1f\n" +
+	"\vstate_added\x18\x16 \x01(\x04R\n" +
+	"stateAdded\x12#\n" +
+	"\rstate_removed\x18\x17 \x01(\x04R\fstateRemoved\">\n" +
+	"\n" +
+	"HeldOutput\x12\x16\n" +
+	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
+	"\afailing\x18\x02 \x01(\bR\afailing\"0\n" +
 	"\x06Notice\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\"\xb3\x02\n" +
@@ -10416,7 +10949,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\freads_topics\x18\x06 \x01(\bR\vreadsTopics\x12\x18\n" +
 	"\achanges\x18\a \x01(\bR\achanges\x12\x1d\n" +
 	"\n" +
-	"holds_slot\x18\b \x01(\bR\tholdsSlot\"\xe0\x02\n" +
+	"holds_slot\x18\b \x01(\bR\tholdsSlot\"\xfb\x02\n" +
 	"\bSinkSpec\x12\x1c\n" +
 	"\tconnector\x18\x01 \x01(\tR\tconnector\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x12M\n" +
@@ -10425,7 +10958,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"properties\x18\x04 \x03(\v2%.holdfast.v1.SinkSpec.PropertiesEntryR\n" +
 	"properties\x12\x18\n" +
 	"\amanaged\x18< \x01(\bR\amanaged\x12/\n" +
-	"\x06traits\x18\x05 \x01(\v2\x17.holdfast.v1.SinkTraitsR\x06traits\x1a=\n" +
+	"\x06traits\x18\x05 \x01(\v2\x17.holdfast.v1.SinkTraitsR\x06traits\x12\x19\n" +
+	"\bsql_gate\x18\x06 \x01(\fR\asqlGate\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf4\x01\n" +
@@ -11076,7 +11610,37 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18ReportProcessExitRequest\x12\x1d\n" +
 	"\n" +
 	"process_id\x18\x01 \x01(\tR\tprocessId\"\x1b\n" +
-	"\x19ReportProcessExitResponse*{\n" +
+	"\x19ReportProcessExitResponse\"\xb5\x03\n" +
+	"\x10SubmitSqlRequest\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12G\n" +
+	"\bdatabase\x18\x03 \x03(\v2+.holdfast.v1.SubmitSqlRequest.DatabaseEntryR\bdatabase\x12\x1c\n" +
+	"\tdirectory\x18\x04 \x01(\tR\tdirectory\x12G\n" +
+	"\bsettings\x18\x05 \x03(\v2+.holdfast.v1.SubmitSqlRequest.SettingsEntryR\bsettings\x12\x18\n" +
+	"\arebuild\x18\x06 \x01(\bR\arebuild\x12\x1d\n" +
+	"\n" +
+	"request_id\x18\a \x01(\tR\trequestId\x12\x16\n" +
+	"\x06remove\x18\b \x01(\bR\x06remove\x1a;\n" +
+	"\rDatabaseEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x99\x02\n" +
+	"\x11SubmitSqlResponse\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x15\n" +
+	"\x06job_id\x18\x02 \x01(\tR\x05jobId\x12\x16\n" +
+	"\x06joined\x18\x03 \x01(\bR\x06joined\x12\x18\n" +
+	"\abounded\x18\x04 \x01(\bR\abounded\x12\x1a\n" +
+	"\bwarnings\x18\x05 \x03(\tR\bwarnings\x12 \n" +
+	"\vexplanation\x18\x06 \x01(\tR\vexplanation\x12\x18\n" +
+	"\adropped\x18\a \x03(\tR\adropped\x12\x1d\n" +
+	"\n" +
+	"output_uid\x18\b \x01(\tR\toutputUid\x120\n" +
+	"\acolumns\x18\t \x03(\v2\x16.holdfast.v1.SqlColumnR\acolumns\"3\n" +
+	"\tSqlColumn\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04type\x18\x02 \x01(\tR\x04type*{\n" +
 	"\x11RecordErrorAction\x12#\n" +
 	"\x1fRECORD_ERROR_ACTION_UNSPECIFIED\x10\x00\x12\x1c\n" +
 	"\x18RECORD_ERROR_ACTION_SKIP\x10\x01\x12#\n" +
@@ -11209,10 +11773,11 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18BARRIER_THEN_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15BARRIER_THEN_CONTINUE\x10\x01\x12\x18\n" +
 	"\x14BARRIER_THEN_SUSPEND\x10\x02\x12\x16\n" +
-	"\x12BARRIER_THEN_DRAIN\x10\x032\xc2\x10\n" +
+	"\x12BARRIER_THEN_DRAIN\x10\x032\x8e\x11\n" +
 	"\n" +
 	"JobService\x12A\n" +
-	"\x06Submit\x12\x1a.holdfast.v1.SubmitRequest\x1a\x1b.holdfast.v1.SubmitResponse\x12A\n" +
+	"\x06Submit\x12\x1a.holdfast.v1.SubmitRequest\x1a\x1b.holdfast.v1.SubmitResponse\x12J\n" +
+	"\tSubmitSql\x12\x1d.holdfast.v1.SubmitSqlRequest\x1a\x1e.holdfast.v1.SubmitSqlResponse\x12A\n" +
 	"\x06Attach\x12\x1a.holdfast.v1.AttachRequest\x1a\x1b.holdfast.v1.AttachResponse\x12;\n" +
 	"\x04List\x12\x18.holdfast.v1.ListRequest\x1a\x19.holdfast.v1.ListResponse\x12G\n" +
 	"\bDescribe\x12\x1c.holdfast.v1.DescribeRequest\x1a\x1d.holdfast.v1.DescribeResponse\x12P\n" +
@@ -11254,7 +11819,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 24)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 116)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 126)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -11282,319 +11847,339 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(BarrierThen)(0),                   // 23: holdfast.v1.BarrierThen
 	(*JobSpec)(nil),                    // 24: holdfast.v1.JobSpec
 	(*Operator)(nil),                   // 25: holdfast.v1.Operator
-	(*Hold)(nil),                       // 26: holdfast.v1.Hold
-	(*BuiltIn)(nil),                    // 27: holdfast.v1.BuiltIn
-	(*OperatorDefinition)(nil),         // 28: holdfast.v1.OperatorDefinition
-	(*WindowDefinition)(nil),           // 29: holdfast.v1.WindowDefinition
-	(*AggregateDefinition)(nil),        // 30: holdfast.v1.AggregateDefinition
-	(*OperatorTotals)(nil),             // 31: holdfast.v1.OperatorTotals
-	(*Notice)(nil),                     // 32: holdfast.v1.Notice
-	(*WatermarkStrategy)(nil),          // 33: holdfast.v1.WatermarkStrategy
-	(*Elsewhere)(nil),                  // 34: holdfast.v1.Elsewhere
-	(*OperatorInput)(nil),              // 35: holdfast.v1.OperatorInput
-	(*KeyType)(nil),                    // 36: holdfast.v1.KeyType
-	(*StateDescriptor)(nil),            // 37: holdfast.v1.StateDescriptor
-	(*MigratedType)(nil),               // 38: holdfast.v1.MigratedType
-	(*OperatorStateDescriptor)(nil),    // 39: holdfast.v1.OperatorStateDescriptor
-	(*StateTtl)(nil),                   // 40: holdfast.v1.StateTtl
-	(*SourceSpec)(nil),                 // 41: holdfast.v1.SourceSpec
-	(*SourceTraits)(nil),               // 42: holdfast.v1.SourceTraits
-	(*SinkSpec)(nil),                   // 43: holdfast.v1.SinkSpec
-	(*SinkTraits)(nil),                 // 44: holdfast.v1.SinkTraits
-	(*CheckpointConfig)(nil),           // 45: holdfast.v1.CheckpointConfig
-	(*RestartStrategy)(nil),            // 46: holdfast.v1.RestartStrategy
-	(*NoRestart)(nil),                  // 47: holdfast.v1.NoRestart
-	(*FixedDelay)(nil),                 // 48: holdfast.v1.FixedDelay
-	(*FailureRate)(nil),                // 49: holdfast.v1.FailureRate
-	(*ExponentialDelay)(nil),           // 50: holdfast.v1.ExponentialDelay
-	(*StateBackend)(nil),               // 51: holdfast.v1.StateBackend
-	(*SubmitRequest)(nil),              // 52: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 53: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 54: holdfast.v1.SubmitResponse
-	(*SinkGuarantee)(nil),              // 55: holdfast.v1.SinkGuarantee
-	(*AttachRequest)(nil),              // 56: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 57: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 58: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 59: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 60: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 61: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 62: holdfast.v1.JobSummary
-	(*ReadHistoryRequest)(nil),         // 63: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 64: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 65: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 66: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 67: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 68: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 69: holdfast.v1.JobDescription
-	(*ReplicationSlot)(nil),            // 70: holdfast.v1.ReplicationSlot
-	(*Reading)(nil),                    // 71: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 72: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 73: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 74: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 75: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 76: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 77: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 78: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 79: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 80: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 81: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 82: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 83: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 84: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 85: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 86: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 87: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 88: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 89: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 90: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 91: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 92: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 93: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 94: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 95: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 96: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 97: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 98: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 99: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 100: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 101: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 102: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 103: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 104: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 105: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 106: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 107: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 108: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 109: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 110: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 111: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 112: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 113: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 114: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 115: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 116: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 117: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 118: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 119: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 120: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 121: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 122: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 123: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 124: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 125: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 126: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 127: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 128: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 129: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 130: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 131: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 132: holdfast.v1.ReportProcessExitResponse
-	nil,                                // 133: holdfast.v1.Operator.SchemasEntry
-	nil,                                // 134: holdfast.v1.BuiltIn.PropertiesEntry
-	nil,                                // 135: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 136: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 137: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 138: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 139: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	(*Error)(nil),                      // 140: holdfast.v1.Error
-	(*Usage)(nil),                      // 141: holdfast.v1.Usage
-	(*Process)(nil),                    // 142: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 143: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 144: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 145: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 146: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 147: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 148: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 149: holdfast.v1.ReadLogsResponse
+	(*SqlOperator)(nil),                // 26: holdfast.v1.SqlOperator
+	(*SqlScript)(nil),                  // 27: holdfast.v1.SqlScript
+	(*Hold)(nil),                       // 28: holdfast.v1.Hold
+	(*BuiltIn)(nil),                    // 29: holdfast.v1.BuiltIn
+	(*OperatorDefinition)(nil),         // 30: holdfast.v1.OperatorDefinition
+	(*WindowDefinition)(nil),           // 31: holdfast.v1.WindowDefinition
+	(*AggregateDefinition)(nil),        // 32: holdfast.v1.AggregateDefinition
+	(*OperatorTotals)(nil),             // 33: holdfast.v1.OperatorTotals
+	(*HeldOutput)(nil),                 // 34: holdfast.v1.HeldOutput
+	(*Notice)(nil),                     // 35: holdfast.v1.Notice
+	(*WatermarkStrategy)(nil),          // 36: holdfast.v1.WatermarkStrategy
+	(*Elsewhere)(nil),                  // 37: holdfast.v1.Elsewhere
+	(*OperatorInput)(nil),              // 38: holdfast.v1.OperatorInput
+	(*KeyType)(nil),                    // 39: holdfast.v1.KeyType
+	(*StateDescriptor)(nil),            // 40: holdfast.v1.StateDescriptor
+	(*MigratedType)(nil),               // 41: holdfast.v1.MigratedType
+	(*OperatorStateDescriptor)(nil),    // 42: holdfast.v1.OperatorStateDescriptor
+	(*StateTtl)(nil),                   // 43: holdfast.v1.StateTtl
+	(*SourceSpec)(nil),                 // 44: holdfast.v1.SourceSpec
+	(*SourceTraits)(nil),               // 45: holdfast.v1.SourceTraits
+	(*SinkSpec)(nil),                   // 46: holdfast.v1.SinkSpec
+	(*SinkTraits)(nil),                 // 47: holdfast.v1.SinkTraits
+	(*CheckpointConfig)(nil),           // 48: holdfast.v1.CheckpointConfig
+	(*RestartStrategy)(nil),            // 49: holdfast.v1.RestartStrategy
+	(*NoRestart)(nil),                  // 50: holdfast.v1.NoRestart
+	(*FixedDelay)(nil),                 // 51: holdfast.v1.FixedDelay
+	(*FailureRate)(nil),                // 52: holdfast.v1.FailureRate
+	(*ExponentialDelay)(nil),           // 53: holdfast.v1.ExponentialDelay
+	(*StateBackend)(nil),               // 54: holdfast.v1.StateBackend
+	(*SubmitRequest)(nil),              // 55: holdfast.v1.SubmitRequest
+	(*RestoreFrom)(nil),                // 56: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 57: holdfast.v1.SubmitResponse
+	(*SinkGuarantee)(nil),              // 58: holdfast.v1.SinkGuarantee
+	(*AttachRequest)(nil),              // 59: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 60: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 61: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 62: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 63: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 64: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 65: holdfast.v1.JobSummary
+	(*ReadHistoryRequest)(nil),         // 66: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 67: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 68: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 69: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 70: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 71: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 72: holdfast.v1.JobDescription
+	(*ReplicationSlot)(nil),            // 73: holdfast.v1.ReplicationSlot
+	(*Reading)(nil),                    // 74: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 75: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 76: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 77: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 78: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 79: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 80: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 81: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 82: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 83: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 84: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 85: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 86: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 87: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 88: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 89: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 90: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 91: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 92: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 93: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 94: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 95: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 96: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 97: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 98: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 99: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 100: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 101: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 102: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 103: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 104: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 105: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 106: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 107: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 108: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 109: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 110: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 111: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 112: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 113: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 114: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 115: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 116: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 117: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 118: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 119: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 120: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 121: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 122: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 123: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 124: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 125: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 126: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 127: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 128: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 129: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 130: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 131: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 132: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 133: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 134: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 135: holdfast.v1.ReportProcessExitResponse
+	(*SubmitSqlRequest)(nil),           // 136: holdfast.v1.SubmitSqlRequest
+	(*SubmitSqlResponse)(nil),          // 137: holdfast.v1.SubmitSqlResponse
+	(*SqlColumn)(nil),                  // 138: holdfast.v1.SqlColumn
+	nil,                                // 139: holdfast.v1.Operator.SchemasEntry
+	nil,                                // 140: holdfast.v1.SqlScript.SettingsEntry
+	nil,                                // 141: holdfast.v1.SqlScript.OverridesEntry
+	nil,                                // 142: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 143: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 144: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 145: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 146: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 147: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	nil,                                // 148: holdfast.v1.SubmitSqlRequest.DatabaseEntry
+	nil,                                // 149: holdfast.v1.SubmitSqlRequest.SettingsEntry
+	(*Error)(nil),                      // 150: holdfast.v1.Error
+	(*Usage)(nil),                      // 151: holdfast.v1.Usage
+	(*Process)(nil),                    // 152: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 153: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 154: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 155: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 156: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 157: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 158: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 159: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	25,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
-	45,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
-	46,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
-	51,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
+	48,  // 1: holdfast.v1.JobSpec.checkpoint:type_name -> holdfast.v1.CheckpointConfig
+	49,  // 2: holdfast.v1.JobSpec.restart_strategy:type_name -> holdfast.v1.RestartStrategy
+	54,  // 3: holdfast.v1.JobSpec.state_backend:type_name -> holdfast.v1.StateBackend
 	0,   // 4: holdfast.v1.JobSpec.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	35,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
-	37,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
-	41,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
-	39,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
-	43,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
-	34,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
-	33,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
-	28,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
-	27,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
-	133, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
-	26,  // 15: holdfast.v1.Operator.hold:type_name -> holdfast.v1.Hold
-	134, // 16: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
-	1,   // 17: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
-	29,  // 18: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
-	30,  // 19: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
-	32,  // 20: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
-	3,   // 21: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
-	2,   // 22: holdfast.v1.OperatorInput.functions:type_name -> holdfast.v1.FunctionKind
-	5,   // 23: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
-	40,  // 24: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
-	38,  // 25: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	4,   // 26: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
-	38,  // 27: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
-	6,   // 28: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
-	7,   // 29: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	135, // 30: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
-	42,  // 31: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
-	8,   // 32: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	136, // 33: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
-	44,  // 34: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
-	11,  // 35: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
-	9,   // 36: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
-	10,  // 37: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
-	47,  // 38: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
-	48,  // 39: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
-	50,  // 40: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
-	49,  // 41: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	137, // 42: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
-	24,  // 43: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	53,  // 44: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
-	15,  // 45: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
-	14,  // 46: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	24,  // 47: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	55,  // 48: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	8,   // 49: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	57,  // 50: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	34,  // 51: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	37,  // 52: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	59,  // 53: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	25,  // 54: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 55: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	62,  // 56: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	12,  // 57: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	65,  // 58: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	66,  // 59: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	12,  // 60: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	16,  // 61: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	81,  // 62: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	69,  // 63: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	62,  // 64: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	24,  // 65: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	76,  // 66: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	140, // 67: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	81,  // 68: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	82,  // 69: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	75,  // 70: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	74,  // 71: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	73,  // 72: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	31,  // 73: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	36,  // 74: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	141, // 75: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	142, // 76: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	71,  // 77: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	70,  // 78: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
-	55,  // 79: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	72,  // 80: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	17,  // 81: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	140, // 82: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	140, // 83: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	44,  // 84: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	13,  // 85: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	83,  // 86: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	80,  // 87: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	78,  // 88: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	77,  // 89: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	79,  // 90: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	31,  // 91: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	143, // 92: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	140, // 93: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	18,  // 94: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	12,  // 95: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	12,  // 96: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	19,  // 97: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	105, // 98: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	140, // 99: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	105, // 100: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	82,  // 101: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	103, // 102: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	105, // 103: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	102, // 104: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	104, // 105: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	104, // 106: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	104, // 107: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	20,  // 108: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	21,  // 109: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	107, // 110: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	140, // 111: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	22,  // 112: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	23,  // 113: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	140, // 114: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	83,  // 115: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	108, // 116: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	106, // 117: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	36,  // 118: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	31,  // 119: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	69,  // 120: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	138, // 121: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	139, // 122: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	127, // 123: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	126, // 124: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	128, // 125: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	83,  // 126: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	130, // 127: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	52,  // 128: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	56,  // 129: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	60,  // 130: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	67,  // 131: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	63,  // 132: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	84,  // 133: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	86,  // 134: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	92,  // 135: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	90,  // 136: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	94,  // 137: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	88,  // 138: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	96,  // 139: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	98,  // 140: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	100, // 141: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	109, // 142: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	144, // 143: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	145, // 144: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	146, // 145: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	111, // 146: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	113, // 147: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	115, // 148: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	117, // 149: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	119, // 150: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	121, // 151: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	123, // 152: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	124, // 153: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	131, // 154: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	54,  // 155: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	58,  // 156: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	61,  // 157: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	68,  // 158: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	64,  // 159: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	85,  // 160: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	87,  // 161: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	93,  // 162: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	91,  // 163: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	95,  // 164: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	89,  // 165: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	97,  // 166: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	99,  // 167: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	101, // 168: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	110, // 169: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	147, // 170: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	148, // 171: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	149, // 172: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	112, // 173: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	114, // 174: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	116, // 175: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	118, // 176: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	120, // 177: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	122, // 178: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	129, // 179: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	125, // 180: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	132, // 181: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	155, // [155:182] is the sub-list for method output_type
-	128, // [128:155] is the sub-list for method input_type
-	128, // [128:128] is the sub-list for extension type_name
-	128, // [128:128] is the sub-list for extension extendee
-	0,   // [0:128] is the sub-list for field type_name
+	38,  // 5: holdfast.v1.Operator.inputs:type_name -> holdfast.v1.OperatorInput
+	40,  // 6: holdfast.v1.Operator.states:type_name -> holdfast.v1.StateDescriptor
+	44,  // 7: holdfast.v1.Operator.source:type_name -> holdfast.v1.SourceSpec
+	42,  // 8: holdfast.v1.Operator.operator_states:type_name -> holdfast.v1.OperatorStateDescriptor
+	46,  // 9: holdfast.v1.Operator.sink:type_name -> holdfast.v1.SinkSpec
+	37,  // 10: holdfast.v1.Operator.elsewhere:type_name -> holdfast.v1.Elsewhere
+	36,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
+	30,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
+	29,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
+	139, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
+	28,  // 15: holdfast.v1.Operator.hold:type_name -> holdfast.v1.Hold
+	26,  // 16: holdfast.v1.Operator.sql:type_name -> holdfast.v1.SqlOperator
+	27,  // 17: holdfast.v1.SqlOperator.script:type_name -> holdfast.v1.SqlScript
+	140, // 18: holdfast.v1.SqlScript.settings:type_name -> holdfast.v1.SqlScript.SettingsEntry
+	141, // 19: holdfast.v1.SqlScript.overrides:type_name -> holdfast.v1.SqlScript.OverridesEntry
+	142, // 20: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	1,   // 21: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
+	31,  // 22: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
+	32,  // 23: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
+	35,  // 24: holdfast.v1.OperatorTotals.notices:type_name -> holdfast.v1.Notice
+	34,  // 25: holdfast.v1.OperatorTotals.held:type_name -> holdfast.v1.HeldOutput
+	3,   // 26: holdfast.v1.OperatorInput.partitioning:type_name -> holdfast.v1.Partitioning
+	2,   // 27: holdfast.v1.OperatorInput.functions:type_name -> holdfast.v1.FunctionKind
+	5,   // 28: holdfast.v1.StateDescriptor.kind:type_name -> holdfast.v1.StateKind
+	43,  // 29: holdfast.v1.StateDescriptor.ttl:type_name -> holdfast.v1.StateTtl
+	41,  // 30: holdfast.v1.StateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	4,   // 31: holdfast.v1.OperatorStateDescriptor.mode:type_name -> holdfast.v1.OperatorStateMode
+	41,  // 32: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
+	6,   // 33: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
+	7,   // 34: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
+	143, // 35: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	45,  // 36: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
+	8,   // 37: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	144, // 38: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	47,  // 39: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
+	11,  // 40: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
+	9,   // 41: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
+	10,  // 42: holdfast.v1.CheckpointConfig.retention:type_name -> holdfast.v1.CheckpointRetention
+	50,  // 43: holdfast.v1.RestartStrategy.none:type_name -> holdfast.v1.NoRestart
+	51,  // 44: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
+	53,  // 45: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
+	52,  // 46: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
+	145, // 47: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	24,  // 48: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
+	56,  // 49: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	15,  // 50: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
+	14,  // 51: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
+	24,  // 52: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	58,  // 53: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	8,   // 54: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	60,  // 55: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	37,  // 56: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	40,  // 57: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	62,  // 58: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	25,  // 59: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 60: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	65,  // 61: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	12,  // 62: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	68,  // 63: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	69,  // 64: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	12,  // 65: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	16,  // 66: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	84,  // 67: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	72,  // 68: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	65,  // 69: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	24,  // 70: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	79,  // 71: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	150, // 72: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	84,  // 73: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	85,  // 74: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	78,  // 75: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	77,  // 76: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	76,  // 77: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	33,  // 78: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	39,  // 79: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	151, // 80: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	152, // 81: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	74,  // 82: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	73,  // 83: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
+	58,  // 84: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	75,  // 85: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	17,  // 86: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	150, // 87: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	150, // 88: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	47,  // 89: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	13,  // 90: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	86,  // 91: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	83,  // 92: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	81,  // 93: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	80,  // 94: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	82,  // 95: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	33,  // 96: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	153, // 97: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	150, // 98: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	18,  // 99: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	12,  // 100: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	12,  // 101: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	19,  // 102: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	108, // 103: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	150, // 104: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	108, // 105: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	85,  // 106: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	106, // 107: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	108, // 108: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	105, // 109: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	107, // 110: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	107, // 111: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	107, // 112: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	20,  // 113: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	21,  // 114: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	110, // 115: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	150, // 116: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	22,  // 117: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	23,  // 118: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	150, // 119: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	86,  // 120: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	111, // 121: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	109, // 122: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	39,  // 123: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	33,  // 124: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	72,  // 125: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	146, // 126: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	147, // 127: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	130, // 128: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	129, // 129: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	131, // 130: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	86,  // 131: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	133, // 132: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	148, // 133: holdfast.v1.SubmitSqlRequest.database:type_name -> holdfast.v1.SubmitSqlRequest.DatabaseEntry
+	149, // 134: holdfast.v1.SubmitSqlRequest.settings:type_name -> holdfast.v1.SubmitSqlRequest.SettingsEntry
+	138, // 135: holdfast.v1.SubmitSqlResponse.columns:type_name -> holdfast.v1.SqlColumn
+	55,  // 136: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	136, // 137: holdfast.v1.JobService.SubmitSql:input_type -> holdfast.v1.SubmitSqlRequest
+	59,  // 138: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	63,  // 139: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	70,  // 140: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	66,  // 141: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	87,  // 142: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	89,  // 143: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	95,  // 144: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	93,  // 145: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	97,  // 146: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	91,  // 147: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	99,  // 148: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	101, // 149: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	103, // 150: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	112, // 151: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	154, // 152: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	155, // 153: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	156, // 154: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	114, // 155: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	116, // 156: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	118, // 157: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	120, // 158: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	122, // 159: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	124, // 160: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	126, // 161: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	127, // 162: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	134, // 163: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	57,  // 164: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	137, // 165: holdfast.v1.JobService.SubmitSql:output_type -> holdfast.v1.SubmitSqlResponse
+	61,  // 166: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	64,  // 167: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	71,  // 168: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	67,  // 169: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	88,  // 170: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	90,  // 171: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	96,  // 172: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	94,  // 173: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	98,  // 174: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	92,  // 175: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	100, // 176: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	102, // 177: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	104, // 178: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	113, // 179: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	157, // 180: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	158, // 181: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	159, // 182: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	115, // 183: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	117, // 184: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	119, // 185: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	121, // 186: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	123, // 187: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	125, // 188: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	132, // 189: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	128, // 190: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	135, // 191: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	164, // [164:192] is the sub-list for method output_type
+	136, // [136:164] is the sub-list for method input_type
+	136, // [136:136] is the sub-list for extension type_name
+	136, // [136:136] is the sub-list for extension extendee
+	0,   // [0:136] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -11605,21 +12190,21 @@ func file_holdfast_v1_job_proto_init() {
 	file_holdfast_v1_error_proto_init()
 	file_holdfast_v1_probe_proto_init()
 	file_holdfast_v1_quota_proto_init()
-	file_holdfast_v1_job_proto_msgTypes[22].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[25].OneofWrappers = []any{
 		(*RestartStrategy_None)(nil),
 		(*RestartStrategy_FixedDelay)(nil),
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[38].OneofWrappers = []any{}
 	file_holdfast_v1_job_proto_msgTypes[41].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[52].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[54].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[59].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[84].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[94].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[103].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[44].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[49].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[55].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[57].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[62].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[87].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[97].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[106].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -11631,7 +12216,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      24,
-			NumMessages:   116,
+			NumMessages:   126,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -20,6 +20,7 @@ const _ = grpc.SupportPackageIsVersion9
 
 const (
 	JobService_Submit_FullMethodName             = "/holdfast.v1.JobService/Submit"
+	JobService_SubmitSql_FullMethodName          = "/holdfast.v1.JobService/SubmitSql"
 	JobService_Attach_FullMethodName             = "/holdfast.v1.JobService/Attach"
 	JobService_List_FullMethodName               = "/holdfast.v1.JobService/List"
 	JobService_Describe_FullMethodName           = "/holdfast.v1.JobService/Describe"
@@ -57,6 +58,9 @@ type JobServiceClient interface {
 	// Submit creates a job, or joins the running job with the same name and specification. It can fail with
 	// ALREADY_EXISTS, for the reason JOB_SPEC_DIFFERS or JOB_TERMINATED.
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
+	// SubmitSql runs a script of SQL statements (docs/sql.md): it plans and submits a job that the nodes run themselves,
+	// explains one, or drops its views. It refuses a script with INVALID_JOB_SPEC. From cluster version 12 on.
+	SubmitSql(ctx context.Context, in *SubmitSqlRequest, opts ...grpc.CallOption) (*SubmitSqlResponse, error)
 	// Attach is called by a program that implements some operators of another program's job. It returns the generations
 	// of that job that need the caller's streams. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
 	Attach(ctx context.Context, in *AttachRequest, opts ...grpc.CallOption) (*AttachResponse, error)
@@ -125,6 +129,16 @@ func (c *jobServiceClient) Submit(ctx context.Context, in *SubmitRequest, opts .
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SubmitResponse)
 	err := c.cc.Invoke(ctx, JobService_Submit_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *jobServiceClient) SubmitSql(ctx context.Context, in *SubmitSqlRequest, opts ...grpc.CallOption) (*SubmitSqlResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SubmitSqlResponse)
+	err := c.cc.Invoke(ctx, JobService_SubmitSql_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -409,6 +423,9 @@ type JobServiceServer interface {
 	// Submit creates a job, or joins the running job with the same name and specification. It can fail with
 	// ALREADY_EXISTS, for the reason JOB_SPEC_DIFFERS or JOB_TERMINATED.
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
+	// SubmitSql runs a script of SQL statements (docs/sql.md): it plans and submits a job that the nodes run themselves,
+	// explains one, or drops its views. It refuses a script with INVALID_JOB_SPEC. From cluster version 12 on.
+	SubmitSql(context.Context, *SubmitSqlRequest) (*SubmitSqlResponse, error)
 	// Attach is called by a program that implements some operators of another program's job. It returns the generations
 	// of that job that need the caller's streams. It fails with INVALID_ARGUMENT (INVALID_JOB_SPEC) if the types differ.
 	Attach(context.Context, *AttachRequest) (*AttachResponse, error)
@@ -475,6 +492,9 @@ type UnimplementedJobServiceServer struct{}
 
 func (UnimplementedJobServiceServer) Submit(context.Context, *SubmitRequest) (*SubmitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Submit not implemented")
+}
+func (UnimplementedJobServiceServer) SubmitSql(context.Context, *SubmitSqlRequest) (*SubmitSqlResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method SubmitSql not implemented")
 }
 func (UnimplementedJobServiceServer) Attach(context.Context, *AttachRequest) (*AttachResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Attach not implemented")
@@ -589,6 +609,24 @@ func _JobService_Submit_Handler(srv interface{}, ctx context.Context, dec func(i
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(JobServiceServer).Submit(ctx, req.(*SubmitRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _JobService_SubmitSql_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SubmitSqlRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).SubmitSql(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_SubmitSql_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).SubmitSql(ctx, req.(*SubmitSqlRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1064,6 +1102,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Submit",
 			Handler:    _JobService_Submit_Handler,
+		},
+		{
+			MethodName: "SubmitSql",
+			Handler:    _JobService_SubmitSql_Handler,
 		},
 		{
 			MethodName: "Attach",
