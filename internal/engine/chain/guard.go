@@ -37,7 +37,7 @@ type Guard struct {
 	// Fatal is the failure that ends the attempt. Enclosing units pass this failure on unchanged.
 	Fatal error
 
-	Tally               tally
+	Tally               Tally
 	loggedAt, retriedAt time.Time
 	silent              int
 }
@@ -115,7 +115,7 @@ func (g *Guard) Collect(run *slot.Run, take func(source.Record) error) (int, err
 // BeginRun starts a new run. It marks as failed any record that has ended earlier attempts.
 func (g *Guard) BeginRun(records int) {
 	clear(g.failed)
-	g.Tally.look(time.Now())
+	g.Tally.Look(time.Now())
 	for i := range records {
 		if g.task.Runtime.EndedAttempts(i) {
 			g.failed[i] = g.task.Runtime.RecordError(i, g.task.operators[0], ErrEndedAttempts, "")
@@ -317,7 +317,7 @@ func (g *Guard) SetAside(failed *slot.RecordError) error {
 	if action.fails() || action.retry != nil || action.writesLetters() && !g.letters.has(owner) {
 		return g.end(failed)
 	}
-	if what, key := g.Tally.failed(time.Now(), g.policies.settings); what != "" {
+	if what, key := g.Tally.Failed(time.Now(), g.policies.settings); what != "" {
 		return g.end(slot.TooManyFailed(failed, fmt.Sprintf("%s, which is more than execution.record-errors.%s allows; the last one: %s. "+
 			"If a service that they need is down, restore it. To skip them, raise that limit. Then start the program again or run `holdfast resume %s`",
 			what, key, failed, g.job)))

@@ -21,16 +21,16 @@ func TestTally_TheShareIsOfAMinute(t *testing.T) {
 		"half a minute":  {30 * time.Second, ""},
 		"longer than it": {2 * time.Minute, "100 of the last 199 records failed"},
 	} {
-		var tally tally
+		var tally Tally
 		start := time.Unix(1000, 0)
-		tally.look(start)
+		tally.Look(start)
 		for range 50000 {
 			tally.Passed()
 		}
 		at, said := start.Add(c.before), ""
-		tally.look(at)
+		tally.Look(at)
 		for range 200 {
-			if what, _ := tally.failed(at, bounds); what != "" && said == "" {
+			if what, _ := tally.Failed(at, bounds); what != "" && said == "" {
 				said = what
 			}
 			tally.Passed()

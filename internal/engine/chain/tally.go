@@ -7,8 +7,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 )
 
-// A `tally` counts all records and failed records, in order to distinguish bad records from an outage.
-type tally struct {
+// A Tally counts all records and failed records, in order to distinguish bad records from an outage.
+type Tally struct {
 	records, failures uint64
 	row               uint32
 	samples           []sample // at most one per second, covering the window
@@ -26,9 +26,9 @@ const (
 	judgedFrom = 100
 )
 
-// `look` samples the counts. It must be called regularly, even while nothing fails, because the window also counts the records that
+// Look samples the counts. It must be called regularly, even while nothing fails, because the window also counts the records that
 // succeeded before a failure.
-func (t *tally) look(now time.Time) {
+func (t *Tally) Look(now time.Time) {
 	for len(t.samples) > 0 && now.Sub(t.samples[0].at) > failureWindow {
 		t.samples = t.samples[1:]
 	}
@@ -37,11 +37,12 @@ func (t *tally) look(now time.Time) {
 	}
 }
 
-func (t *tally) Passed() { t.records, t.row = t.records+1, 0 }
+// Passed counts a record that has not failed.
+func (t *Tally) Passed() { t.records, t.row = t.records+1, 0 }
 
-// `failed` counts a failure. If there are now too many failures, it describes the limit that was exceeded.
-func (t *tally) failed(now time.Time, bounds config.RecordErrors) (what, key string) {
-	t.look(now)
+// Failed counts a failure. If there are now too many failures, it describes the limit that was exceeded.
+func (t *Tally) Failed(now time.Time, bounds config.RecordErrors) (what, key string) {
+	t.Look(now)
 	t.records, t.failures, t.row = t.records+1, t.failures+1, t.row+1
 	records, failures := t.records-t.samples[0].records, t.failures-t.samples[0].failures
 	switch {

@@ -39,10 +39,7 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 	if err := errors.Join(problems...); err != nil {
 		return nil, fmt.Errorf("the job cannot run: %w", err)
 	}
-	spec := &holdfastv1.JobSpec{
-		Name: name, Checkpoint: e.Checkpoint, StateBackend: e.stateBackend(), RestartStrategy: e.restartStrategy(),
-		RecordErrorAction: e.RecordErrorAction().Action, StrictTime: e.StrictTime, MaxIdleLagMs: milliseconds(e.MaxIdleLag),
-	}
+	spec := e.SpecWithoutOperators(name)
 	var err error
 	if spec.Operators, err = e.Describe(name); err != nil {
 		return nil, fmt.Errorf("the job cannot run: %w", err)
@@ -54,6 +51,14 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 		e.Log.Warn(notice)
 	}
 	return spec, through.Check(e.Graph, spec.Operators)
+}
+
+// SpecWithoutOperators returns a specification that has only the job's settings.
+func (e *Environment) SpecWithoutOperators(name string) *holdfastv1.JobSpec {
+	return &holdfastv1.JobSpec{
+		Name: name, Checkpoint: e.Checkpoint, StateBackend: e.stateBackend(), RestartStrategy: e.restartStrategy(),
+		RecordErrorAction: e.RecordErrorAction().Action, StrictTime: e.StrictTime, MaxIdleLagMs: milliseconds(e.MaxIdleLag),
+	}
 }
 
 // DescribeClasses sets the schemas of what an operator stores for a program in another language (Operator.schemas).

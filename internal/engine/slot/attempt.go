@@ -79,6 +79,7 @@ type attempt struct {
 	slow      atomic.Bool
 	slowTimer *time.Timer
 
+	steps     steps
 	time      timing
 	totals    totals
 	probe     *probe.Attempt
@@ -197,6 +198,7 @@ func (a *attempt) guarded(ctx context.Context) (err error) {
 	a.task, err = a.slot.cfg.Program.NewTask(&Runtime{a})
 	a.userCode = false
 	a.direct.task = a.task
+	a.steps.task, _ = a.task.(Stepper)
 	a.restored = nil // the task has it
 	a.noteCancellation()
 	if a.stopped != nil {

@@ -13,6 +13,7 @@ import (
 
 // `barrier` makes the cut for b. If the cut has to wait, `barrier` leaves b in the corresponding waiting state.
 func (a *attempt) barrier(b *barrier) error {
+	a.steps.expect(b.GetCheckpointId(), a.slot.inbox.poke)
 	switch {
 	case b.GetCheckpointId() <= a.barriers.lastCut || a.phase >= phaseFinished:
 		return nil
@@ -62,6 +63,9 @@ func (a *attempt) settle(ctx context.Context) error {
 func (a *attempt) cut(b *barrier) error {
 	n := b.GetCheckpointId()
 	crashpoint.Hit(crashpoint.BarrierReceived)
+	if err := a.step(n); err != nil {
+		return err
+	}
 	b.operator, b.sourceState = a.operatorSnapshot(n), a.source.elements
 	if err := a.direct.write(); err != nil {
 		return err

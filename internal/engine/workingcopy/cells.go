@@ -93,6 +93,9 @@ func (c Cursor) Key() []byte { return c.cell().key() }
 // Value returns the value of the entry. The bytes must not be changed, and stay valid after the map changes.
 func (c Cursor) Value() []byte { return c.cell().value() }
 
+// Absent reports whether the cursor is at a key that a divided map is known to lack.
+func (c Cursor) Absent() bool { return c.cell().absent }
+
 // Next returns the position after a valid cursor.
 func (c Cursor) Next() Cursor {
 	if c.index+1 < len(c.of.chunks[c.chunk]) {

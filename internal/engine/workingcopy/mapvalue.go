@@ -217,8 +217,8 @@ func (e Entry) MapKeys() []string {
 	return keys
 }
 
-// MapSeek returns the position of the first entry whose key is not less than `key`. The map must have no TTL, and must be known and
-// not divided.
+// MapSeek returns the position of the first entry whose key is not less than `key`. The map must have no TTL, and must be known. Of
+// a divided map, a cursor sees only the keys that were read or changed.
 func (e Entry) MapSeek(key []byte) Cursor {
 	at, _ := seek(e.detail().cells, key)
 	return at

@@ -1,0 +1,73 @@
+// Package givensource has a source whose records are in memory.
+package givensource
+
+import (
+	"context"
+	"io"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+)
+
+// Source has one split, whose offsets are the indexes of the records.
+type Source []source.Entry
+
+const topic = "given"
+
+// Spec implements source.Source.
+func (g Source) Spec() (source.Spec, error) {
+	return source.Spec{Connector: topic, Topics: []string{topic}}, nil
+}
+
+// DiscoverSplits implements source.Source.
+func (g Source) DiscoverSplits(_ context.Context, options source.DiscoverOptions) ([]source.Split, error) {
+	return []source.Split{{Topic: topic, Resolved: options.ResolveOffsets, Bounded: true, StopOffset: int64(len(g))}}, nil
+}
+
+// Open implements source.Source.
+func (g Source) Open(_ context.Context, options source.OpenOptions) (source.Reader, error) {
+	r := &reader{all: g, splits: len(options.Splits)}
+	if r.splits > 0 {
+		r.next, r.end = max(options.Splits[0].StartOffset, 0), int64(len(g))
+	}
+	return r, nil
+}
+
+// reader reads the single split of a Source. In a subtask without that split, it reads nothing.
+type reader struct {
+	all       Source
+	splits    int
+	next, end int64
+}
+
+// Poll implements source.Reader.
+func (r *reader) Poll(_ context.Context, b *source.Batch, most int) error {
+	for ; r.next < r.end && most > 0; r.next, most = r.next+1, most-1 {
+		b.Append(r.all[r.next])
+	}
+	if r.next >= r.end {
+		return io.EOF
+	}
+	return nil
+}
+
+// Positions implements source.Reader.
+func (r *reader) Positions(dst []source.Position) []source.Position {
+	for range r.splits {
+		dst = append(dst, source.Position{NextOffset: r.next, LeaderEpoch: -1})
+	}
+	return dst
+}
+
+// HighWatermarks implements source.HighWatermarker.
+func (r *reader) HighWatermarks(dst []int64) []int64 {
+	for range r.splits {
+		dst = append(dst, r.end)
+	}
+	return dst
+}
+
+// CommitForDisplay implements source.Reader.
+func (r *reader) CommitForDisplay([]source.Position) {}
+
+// Close implements source.Reader.
+func (r *reader) Close() error { return nil }

@@ -1,0 +1,87 @@
+package sqltask
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Values implements relational.Host.
+func (t *task) Values(operator int, name string) (relational.Values, error) {
+	table, err := t.rt.Table(t.uid(operator), name)
+	return &valueState{newFetcher(t.rt, table)}, err
+}
+
+// Maps implements relational.Host.
+func (t *task) Maps(operator int, name string) (relational.Maps, error) {
+	table, err := t.rt.Table(t.uid(operator), name)
+	if err != nil {
+		return nil, err
+	}
+	table.SetRules(workingcopy.Rules{State: statevalue.State{Kind: statevalue.Map, Type: statevalue.Other}, Op: statevalue.OpMapPut})
+	return &mapState{newFetcher(t.rt, table)}, nil
+}
+
+// Edge implements relational.Host.
+func (t *task) Edge(operator, input int) relational.Writer {
+	edges := t.rt.Outputs()
+	i := slices.IndexFunc(edges, func(e *holdfastv1.EdgeId) bool {
+		return e.GetOperatorUid() == t.uid(operator) && int(e.GetInput()) == input
+	})
+	if i < 0 {
+		return nil
+	}
+	out := t.rt.EdgeOutput(edges[i])
+	return func(key, record []byte) error {
+		if key == nil {
+			return out.PutRow([]byte{}, record, 0, 0, slot.Origin{})
+		}
+		return out.PutRow(key, record, 0, slot.ToSubtask, slot.Origin{})
+	}
+}
+
+// Sink implements relational.Host.
+func (t *task) Sink(operator int) (relational.Writer, error) {
+	out, err := t.rt.SinkOutput(t.uid(operator), nil)
+	return func(key, record []byte) error { return out.Put(&sink.Record{Key: key, Value: record}) }, err
+}
+
+// MakeRoom implements relational.Host.
+func (t *task) MakeRoom() error { return t.rt.MakeRoom() }
+
+// BufferBytes implements relational.Host.
+func (t *task) BufferBytes() int {
+	limit, _ := t.rt.Room()
+	return limit / 3
+}
+
+// Loading implements relational.Host.
+func (t *task) Loading() string {
+	if t.rt.Loaded() {
+		return ""
+	}
+	return t.rt.OperatorUID() + " is reading the records that were there when it started"
+}
+
+// Skipped implements relational.Host.
+func (t *task) Skipped(operator int, cause error) error {
+	t.skipped = true
+	t.rt.CountFailed()
+	if uid := t.uid(operator); !t.rt.Noticed(uid, "failed") {
+		t.rt.Notice(uid, "failed", t.locate(operator, cause))
+	}
+	if t.uid(operator) != t.rt.OperatorUID() || t.current == noRecord {
+		return nil // the limits tell bad records from a source that cannot be read at all
+	}
+	if what, key := t.tally.Failed(time.Now(), t.Errors); what != "" {
+		return slot.Suspension(fmt.Errorf(`%s, the last with: %s. To skip so many, SET "execution.record-errors.%s" higher`, what, t.locate(operator, cause), key))
+	}
+	return nil
+}

@@ -1,0 +1,131 @@
+package sqltask
+
+import (
+	"bytes"
+
+	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/statevalue"
+)
+
+// mapState implements relational.Maps.
+type mapState struct{ fetcher }
+
+// Get implements relational.Maps.
+func (s *mapState) Get(key, field []byte) ([]byte, error) {
+	e, err := s.entry(key, field)
+	if err != nil {
+		return nil, err
+	}
+	data, _ := e.MapGet(string(field))
+	return data, nil
+}
+
+// Put implements relational.Maps.
+func (s *mapState) Put(key, field, data []byte) {
+	switch e, err := s.entry(key, nil); {
+	case err != nil:
+		s.rt.Fail(err)
+	case data == nil:
+		e.MapRemove(string(field))
+	default:
+		e.MapPut(string(field), data)
+	}
+}
+
+// cell is a field of a map with its data.
+type cell struct{ field, data []byte }
+
+// scanCells is how many cells a scan copies from the working copy at a time.
+const scanCells = 16
+
+// Scan implements relational.Maps. It holds no entry while it visits, because a visit may evict the map, which is then divided.
+func (s *mapState) Scan(key []byte, visit func(field, data []byte) (bool, error)) error {
+	var room [scanCells]cell
+	var last, page []byte
+	for done := false; !done; {
+		e, err := s.entry(key, nil)
+		if err != nil {
+			return err
+		}
+		var cells []cell
+		if e.Divided() {
+			if cells, page, err = s.readPage(e, last, page); err != nil {
+				return err
+			}
+			done = page == nil
+		} else {
+			cells = room[:0]
+			at := seekAfter(e, last)
+			for ; at.Valid() && len(cells) < scanCells; at = at.Next() {
+				cells = append(cells, cell{at.Key(), at.Value()})
+			}
+			done = !at.Valid()
+		}
+		for _, c := range cells {
+			if more, err := visit(c.field, c.data); !more || err != nil {
+				return err
+			}
+			last = c.field
+		}
+	}
+	return nil
+}
+
+func seekAfter(e workingcopy.Entry, last []byte) workingcopy.Cursor {
+	at := e.MapSeek(last)
+	if at.Valid() && bytes.Equal(at.Key(), last) {
+		return at.Next()
+	}
+	return at
+}
+
+// readPage returns the cells after `last` up to the end of a page, with the changes that the host lacks, and names the next page.
+func (s *mapState) readPage(e workingcopy.Entry, last, page []byte) (cells []cell, next []byte, _ error) {
+	part := e.WantPage(page)
+	if err := s.rt.Fetch(); err != nil {
+		return nil, nil, err
+	}
+	stored, next, err := part.Page()
+	if err != nil {
+		return nil, nil, err
+	}
+	if cells, err = mergePage(stored, seekAfter(e, last), last, next == nil); err != nil {
+		return nil, nil, err
+	}
+	if last == nil && next == nil {
+		whole := make([]statevalue.Entry, len(cells))
+		for i, c := range cells {
+			whole[i] = statevalue.Entry{Key: c.field, Value: c.data}
+		}
+		e.MapWhole(whole)
+	}
+	return cells, next, nil
+}
+
+// mergePage merges a page with the local cells, which take precedence. Those after the page belong only to the final one.
+func mergePage(page []byte, local workingcopy.Cursor, last []byte, final bool) (cells []cell, _ error) {
+	takeLocal := func() {
+		if !local.Absent() {
+			cells = append(cells, cell{local.Key(), local.Value()})
+		}
+		last = local.Key()
+		local = local.Next()
+	}
+	for len(page) > 0 {
+		stored, rest, err := statevalue.NextEntry(page, false)
+		if err != nil {
+			return nil, err
+		}
+		page = rest
+		for local.Valid() && bytes.Compare(local.Key(), stored.Key) <= 0 {
+			takeLocal()
+		}
+		if bytes.Compare(stored.Key, last) > 0 {
+			cells = append(cells, cell{stored.Key, stored.Value})
+		}
+	}
+	for final && local.Valid() {
+		takeLocal()
+	}
+	return cells, nil
+}

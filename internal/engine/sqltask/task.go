@@ -1,0 +1,162 @@
+// Package sqltask runs a chain of a SQL job's operators in a slot.
+package sqltask
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// Program implements [slot.Program] for a stored plan.
+type Program struct {
+	Plan    *planv1.Plan
+	Options relational.Options
+	// Errors has the limits on skipped rows.
+	Errors config.RecordErrors
+}
+
+// NewTask implements [slot.Program].
+func (p *Program) NewTask(rt *slot.Runtime) (_ slot.Task, err error) {
+	head := slices.IndexFunc(p.Plan.GetOperators(), func(o *planv1.Operator) bool { return o.GetUid() == rt.OperatorUID() })
+	if head < 0 {
+		return nil, fmt.Errorf("the plan has no operator %q", rt.OperatorUID())
+	}
+	t := &task{Program: p, rt: rt, current: noRecord}
+	if t.chain, err = relational.NewChain(p.Plan, head, t, p.Options); err != nil {
+		return nil, err
+	}
+	rt.LoadsTable()
+	rt.AddHolder(t)
+	rt.CountWith(t.totals)
+	t.showsRecords = p.Plan.GetOperators()[head].GetSource().GetEncoding() > planv1.Encoding_ENCODING_TUPLES
+	return t, nil
+}
+
+const noRecord = -1
+
+// task implements slot.Task and slot.Stepper for the slot, and relational.Host for the operators.
+type task struct {
+	*Program
+	rt    *slot.Runtime
+	chain *relational.Chain
+	run   *slot.Run
+	// `current` is the index of the source's record that is being read. It is shown in messages if showsRecords is set.
+	current      int
+	showsRecords bool
+	tally        chain.Tally
+	// `skipped` is set if a row has failed since the last record.
+	skipped bool
+}
+
+// Collect implements slot.Task.
+func (t *task) Collect(run *slot.Run) (int, error) {
+	t.run = run
+	return run.Len(), nil
+}
+
+// Process implements slot.Task. It takes the whole run, and makes room as it goes.
+func (t *task) Process(from int) (int, error) {
+	if t.Options.Skip {
+		t.tally.Look(time.Now())
+	}
+	for i := from; i < t.run.Len(); i++ {
+		t.skipped = false
+		if err := t.take(i); err != nil {
+			return i, t.explain(err)
+		}
+		if !t.skipped {
+			t.tally.Passed()
+		}
+	}
+	t.current = noRecord
+	return t.run.Len(), t.explain(t.chain.Flush())
+}
+
+func (t *task) take(i int) error {
+	if inputs := t.rt.Inputs(); len(inputs) > 0 {
+		return t.chain.Receive(int(inputs[t.run.Input(i)].GetInput()), t.run.Key(i), t.run.Value(i))
+	}
+	t.current = i
+	if err := t.run.Unreadable(i); err != nil {
+		return t.chain.Reject(err)
+	}
+	return t.chain.Read(t.run.Key(i), t.run.Value(i))
+}
+
+// Step implements slot.Stepper.
+func (t *task) Step(checkpoint uint64) error { return t.explain(t.chain.Step(checkpoint)) }
+
+// End implements slot.Stepper.
+func (t *task) End() error { return t.explain(t.chain.End()) }
+
+// Moving implements slot.Stepper.
+func (t *task) Moving() bool { return t.chain.Moving() }
+
+// explain makes the errors that a restart would only repeat suspend the job.
+func (t *task) explain(err error) error {
+	if failed, ok := errors.AsType[*relational.RowError](err); ok {
+		return slot.Suspension(errors.New(t.locate(failed.Operator, failed.Err) +
+			`. Correct the input or the query, or leave such rows out with SET "execution.record-errors.action" = 'skip'`))
+	}
+	if errors.Is(err, relational.ErrTooLarge) || errors.Is(err, relational.ErrInconsistent) {
+		return slot.Suspension(err)
+	}
+	return err
+}
+
+// locate describes the failure of a row, with its record if that is known.
+func (t *task) locate(operator int, cause error) string {
+	if !t.showsRecords || t.current == noRecord || t.uid(operator) != t.rt.OperatorUID() {
+		return cause.Error()
+	}
+	return t.rt.RecordError(t.current, t.uid(operator), cause, "").Error()
+}
+
+func (t *task) uid(operator int) string { return t.Plan.GetOperators()[operator].GetUid() }
+
+func (t *task) totals() (all []*holdfastv1.OperatorTotals) {
+	for _, counted := range t.chain.Totals() {
+		totals := &holdfastv1.OperatorTotals{
+			OperatorUid: t.uid(counted.Operator), RecordsIn: counted.In, RecordsOut: counted.Out, Skipped: counted.Skipped,
+			StateAdded: counted.StateAdded, StateRemoved: counted.StateRemoved,
+		}
+		if counted.Held != "" {
+			totals.Held = &holdfastv1.HeldOutput{Reason: counted.Held, Failing: strings.HasPrefix(counted.Held, relational.FailingQuery)}
+		}
+		all = append(all, totals)
+	}
+	return all
+}
+
+// Bytes implements slot.Holder.
+func (t *task) Bytes() int { return t.chain.Bytes() }
+
+// Spill implements slot.Holder. The operators empty their buffers themselves, by BufferBytes and at each step.
+func (*task) Spill() error { return nil }
+
+// LookUp implements slot.Task.
+func (*task) LookUp() error { return nil }
+
+// Reset implements slot.Task.
+func (*task) Reset() {}
+
+// Failing implements slot.Task.
+func (t *task) Failing() (int, string) { return noRecord, t.rt.OperatorUID() }
+
+// Outputs implements slot.Task.
+func (*task) Outputs() []*slot.Output { return nil }
+
+// Snapshot implements slot.Task.
+func (*task) Snapshot(uint64) ([]*holdfastv1.OperatorState, error) { return nil, nil }
+
+// Close implements slot.Task.
+func (*task) Close() error { return nil }
