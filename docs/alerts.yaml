@@ -50,6 +50,17 @@ groups:
         expr: max by (job_name, reason) (increase(holdfast_stateserver_job_dropped_records_total[10m])) > 0
         annotations:
           summary: Job {{ $labels.job_name }} has dropped records ({{ $labels.reason }}). `holdfast describe {{ $labels.job_name }}` says where and why.
+      - alert: HoldfastQueryFails
+        expr: max by (job_name) (holdfast_stateserver_output_held{cause="error"}) > 0
+        for: 1m
+        annotations:
+          summary: The query of job {{ $labels.job_name }} fails on its input, so its results are old. `holdfast describe {{ $labels.job_name }}` has the error.
+      # Allow for the first reading of the largest table.
+      - alert: HoldfastResultsHeld
+        expr: max by (job_name) (holdfast_stateserver_output_held{cause="input"}) > 0
+        for: 15m
+        annotations:
+          summary: The results of job {{ $labels.job_name }} have waited for its input for 15 minutes.
       # Set the limit to several times the longest interval between checkpoints.
       - alert: HoldfastCheckpointsDoNotComplete
         expr: time() - max by (job_name) (holdfast_coordinator_newest_checkpoint_timestamp_seconds) > 300

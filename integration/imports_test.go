@@ -64,11 +64,14 @@ const traitsDir, unitsDir = "proto/traits", "internal/flinkunits"
 // codecDir holds the gRPC codec of nodes and engine. It knows the two messages whose records it passes on without copying them.
 const codecDir = "internal/grpccodec"
 
+// sqlDir holds the planner and the operators of SQL, whose plans are protos.
+const sqlDir = "internal/sql"
+
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
-	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "jsoncodec", "rowcodec",
+	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "givensource", "jsoncodec", "rowcodec",
 	"statecodec", "edgecodec", "aggregate", "workingcopy", "reading", "slot", "chain", "state", "waiting", "provisional", "window",
-	"through", "job", "rounds", "builtin", "faketest",
+	"through", "job", "rounds", "builtin", "sqltask", "faketest",
 }
 
 // serverRooms tells for each room of the server which others its packages may import outside of tests; see
@@ -102,10 +105,11 @@ var serverRooms = map[string][]string{
 	"tracing":   {},
 	"upstream":  {"connector"},
 	"runner":    {"connector"},
+	"sqljob":    {"connector", "failure", "link", "access", "admin"},
 	"intake":    {"failure", "link"},
 	"shortcut":  {"link"},
 	"rest":      {"access", "failure", "intake", "jobview"},
-	"daemon":    {"", "connector", "runner", "rest", "console", "output", "storage", "backend"},
+	"daemon":    {"", "connector", "runner", "sqljob", "rest", "console", "output", "storage", "backend"},
 }
 
 // serverDirs have what is shipped: it is built with CGO_ENABLED=0, and has nothing that only cgo can do.
@@ -124,6 +128,7 @@ var confined = []struct {
 	{"github.com/hashicorp/raft", []string{"raftstore"}},
 	{"github.com/hashicorp/raft-boltdb", []string{"raftstore"}},
 	{"github.com/minio/minio-go", []string{"stateserver/storage/s3", "internal/kafkaconf"}}, // S3, and AWS's credentials
+	{"github.com/sqlc-dev/oliphant", []string{"internal/sql/bind"}},
 	{"github.com/colinmarc/hdfs", []string{"stateserver/storage/hdfs"}},
 	{"github.com/confluentinc/confluent-kafka-go", nil}, // clients/go/kafka/librdkafka is a module of its own
 	{modulePath + "/clients/go/kafka/librdkafka", nil},
@@ -295,6 +300,7 @@ func violations(f sourceFile) []string {
 			inside := other == top || slices.Contains(allowed, other) || other == "internal" && top != "proto" ||
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
 				under(f.name, traitsDir) && rest == unitsDir ||
+				under(f.name, sqlDir) && other == "proto" ||
 				under(f.name, codecDir) && other == "proto" ||
 				(under(f.name, runnerDir) || under(f.name, kafkaDir)) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
 				top == "stateserver" && slices.Contains(connectorInterfaces, rest)

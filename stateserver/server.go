@@ -103,6 +103,8 @@ type Config struct {
 	Delivery   simplev1.DeliveryServiceServer
 	// Simple serves programs in the simple mode, with the Server as its node. If nil, the simple mode is off.
 	Simple simplev1.SimpleServiceServer
+	// SQL plans and runs SQL jobs, with the Server as its node. It may be nil.
+	SQL SQL
 	// Publish publishes the output of completed checkpoints. If nil, output is published to Kafka.
 	Publish output.PublishFunc
 	// StateOption returns the backend options from the node's configuration.
@@ -209,7 +211,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.describeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets, Inspect: s.sessions.Inspect,
 		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
-		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger,
+		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger, SubmitSQL: s.submitSQL,
 	})
 	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
 	s.operators = stream.New(s.node, s.sessions, stream.Config{
@@ -271,6 +273,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.upstream.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
+	s.node.Go(s.runSQL)
 	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })
 	s.node.Go(func() { s.backups.Run(s.ctx) })
 	s.node.Go(func() { s.serve(s.internal, s.node.PeerListener(), "peer") })

@@ -52,6 +52,7 @@ type Node struct {
 	ConsoleListen  string `key:"console-listen" derived:"none" own:"true" about:"Address of the web console, host:port. It has the certificate of listen, and never asks browsers for one. Port 0 picks a free one."`
 	InsecureListen bool   `key:"insecure-listen" default:"false" about:"Allow ports without TLS on addresses other than loopback. Only for networks where everybody may read and change all state."`
 	MaxStreams     uint32 `key:"max-streams" default:"4096" min:"1" about:"Client streams that the node accepts at a time. Each slot of a worker needs one, and so does each watched job. A client that is refused tries another node."`
+	SQLWorkers     bool   `key:"sql.workers" default:"true" about:"Run the operators of SQL jobs on this node. Turn it off to leave that work to other nodes, such as agents."`
 
 	TLS       TLS
 	Access    Access

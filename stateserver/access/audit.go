@@ -104,6 +104,8 @@ func (c *caller) describe(request, response any) string {
 		return c.detail
 	case *holdfastv1.SubmitRequest:
 		request = &holdfastv1.SubmitRequest{Release: r.Release, Restore: r.Restore, Fresh: r.Fresh, DroppedStates: r.DroppedStates}
+	case *holdfastv1.SubmitSqlRequest: // a refused text may have a password
+		request = &holdfastv1.SubmitSqlRequest{Name: r.Name, Rebuild: r.Rebuild, Remove: r.Remove}
 	case *holdfastv1.RedirectSinkRequest:
 		return fmt.Sprintf("sink %q, topics %q, properties %q", r.SinkId, r.Topics, slices.Sorted(maps.Keys(r.Properties)))
 	case *holdfastv1.WriteSnapshotRequest:

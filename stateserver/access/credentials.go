@@ -34,6 +34,8 @@ const (
 	ByToken       = "token"
 	ByOIDC        = "oidc"
 	BySocket      = "socket"
+	// byNode is the source of the identity with which a node runs SQL jobs.
+	byNode = "node"
 )
 
 // SocketUser is the user name of a caller who connects through the Unix socket without credentials.

@@ -172,6 +172,9 @@ func (g *Guard) grantsBy(r *holdfastv1.Rules, id Identity) []*holdfastv1.Grant {
 	if id.Anonymous {
 		return nil
 	}
+	if id.Source == byNode {
+		return everything
+	}
 	return append(rules.Of(g.administrators, id.Name, id.Groups), rules.Of(r.GetGrants(), id.Name, id.Groups)...)
 }
 

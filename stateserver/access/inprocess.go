@@ -72,6 +72,11 @@ func (l *Local) DialFor(ctx context.Context, opts ...grpc.DialOption) (*grpc.Cli
 		grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(dial), grpc.WithPerRPCCredentials(onBehalf{c}))...)
 }
 
+// AsNode returns a context with which DialFor connects for the node itself, which may run any job.
+func (g *Guard) AsNode(ctx context.Context) context.Context {
+	return context.WithValue(ctx, callerKey{}, &caller{guard: g, id: Identity{Name: g.node.Name(), Source: byNode}})
+}
+
 // boundConn is a connection that is closed automatically when a context ends.
 type boundConn struct {
 	net.Conn

@@ -18,6 +18,8 @@ var publicFields = map[protoreflect.Name]string{
 	"WatermarkStrategy":       "alignment_group follows_sink",
 	"Elsewhere":               "input_type output_type",
 	"BuiltIn":                 "name properties",
+	"SqlOperator":             "description",
+	"SqlScript":               "digest settings overrides",
 	"OperatorInput":           "operator_uid key_type",
 	"KeyType":                 "operator_uid type",
 	"StateDescriptor":         "name type map_key_type schema",

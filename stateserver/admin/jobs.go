@@ -93,6 +93,13 @@ func (j *jobService) ofLeader(ctx context.Context, job string) (*holdfastv1.JobD
 
 // Submit implements holdfastv1.JobService.
 func (j *jobService) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
+	if slices.ContainsFunc(r.GetSpec().GetOperators(), hasPlan) {
+		return nil, errForeignPlan
+	}
+	return j.submit(ctx, r)
+}
+
+func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
 	version, e := j.s.SettledVersion(ctx)
 	if e != nil {
 		return nil, failure.Status(e)

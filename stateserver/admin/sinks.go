@@ -73,6 +73,9 @@ func (j *jobService) DiscardOutput(ctx context.Context, r *holdfastv1.DiscardOut
 	if err != nil {
 		return nil, err
 	}
+	if err := j.mayDiscard(id, r.SinkId); err != nil {
+		return nil, err
+	}
 	if _, err := j.propose(ctx, &internalv1.Command{Command: &internalv1.Command_DiscardOutput{DiscardOutput: &internalv1.DiscardOutput{
 		JobId: id, SinkId: r.SinkId, Checkpoint: r.Checkpoint, Records: r.Records, RequestId: request, TimeMs: j.s.node.Now().UnixMilli(),
 	}}}); err != nil {
@@ -110,6 +113,9 @@ func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfas
 func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, version uint32) (*holdfastv1.SinkSpec, *holdfastv1.Error) {
 	invalid := func(field, format string, args ...any) *holdfastv1.Error {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf(format, args...), "field", field)
+	}
+	if len(r.Topics) > 0 && k.SqlGate != nil {
+		return nil, invalid("topics", "the targets of a SQL job are part of its script; change that, and submit it with --rebuild")
 	}
 	for _, old := range slices.Sorted(maps.Keys(r.Topics)) {
 		i := slices.Index(k.Topics, old)

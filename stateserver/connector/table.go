@@ -8,9 +8,12 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/jobname"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -90,6 +93,9 @@ func ForSink(k *holdfastv1.SinkSpec) Spec {
 		spec = own
 	}
 	spec.Properties = WithoutPolicy(spec.Properties)
+	if gate := new(planv1.Operator); len(k.GetSqlGate()) > 0 && proto.Unmarshal(k.GetSqlGate(), gate) == nil {
+		spec.SQL = gate
+	}
 	return spec
 }
 

@@ -143,11 +143,14 @@ func jobPage(j *job, p *page) error {
 	if n := len(notices.Rows); n > 0 {
 		findings = append(findings, notice{Tone: warn, Text: "The operators have " + plural(n, "notice") + " about the job's results.", Link: link{Text: "Go to the notices", Path: "#notices"}})
 	}
-	findings = append(findings, j.sourceNotices()...)
+	findings = slices.Concat(j.holdNotices(), findings, j.sourceNotices())
 	if len(findings) > 0 {
 		p.add(block{Notices: findings})
 	}
 	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)})
+	if query := j.queryTable(); len(query.Rows) > 0 {
+		p.add(query.card())
+	}
 	if len(j.GetGuarantees()) > 0 {
 		p.add(j.guaranteeTable().card())
 	}

@@ -104,6 +104,8 @@ type Config struct {
 	StateDiskBytes int64
 	// NoStandbyCopies keeps the node from downloading the files of subtasks that run elsewhere.
 	NoStandbyCopies bool
+	// NoSQLWorkers keeps the node from running the operators of SQL jobs.
+	NoSQLWorkers bool
 	// MemoryBudget is the memory that all jobs together may use on this node. Zero means two thirds of the heap.
 	MemoryBudget int64
 	// SpoolBytes limits a subtask's output since its newest completed checkpoint. 0 means 64 MiB.
@@ -162,8 +164,8 @@ func FromSettings(n config.Node) Config {
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateDiskBytes: int64(n.State.DiskMaxSize), MemoryBudget: int64(n.State.MemoryBudget), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
-		NoStandbyCopies: n.State.Copies == 0,
-		SpoolBytes:      int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory, BacklogBytes: int64(n.Sink.BacklogMaxSize), Connector: n.Connector,
+		NoStandbyCopies: n.State.Copies == 0, NoSQLWorkers: !n.SQLWorkers,
+		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory, BacklogBytes: int64(n.Sink.BacklogMaxSize), Connector: n.Connector,
 		MaxClusterVersion: n.MaxClusterVersion,
 		MaxStreams:        n.MaxStreams,
 		S3:                n.S3,

@@ -148,3 +148,19 @@ tests:
         exp_alerts:
           - exp_labels: {job_name: clicks, operator: source}
             exp_annotations: {summary: The slot of source of job clicks has reached 90% of max_slot_wal_keep_size.}
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_stateserver_output_held{job_name="revenue", operator="gate-1", cause="error"}', values: 1x20}
+      - {series: 'holdfast_stateserver_output_held{job_name="stock", operator="gate-1", cause="input"}', values: 1x20}
+    alert_rule_test:
+      - alertname: HoldfastQueryFails
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {job_name: revenue}
+            exp_annotations: {summary: 'The query of job revenue fails on its input, so its results are old. `holdfast describe revenue` has the error.'}
+      - {alertname: HoldfastResultsHeld, eval_time: 5m, exp_alerts: []}
+      - alertname: HoldfastResultsHeld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: {job_name: stock}
+            exp_annotations: {summary: The results of job stock have waited for its input for 15 minutes.}

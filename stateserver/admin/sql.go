@@ -1,0 +1,114 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"strings"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
+)
+
+// The nodes run a plan without checking it again, so clients cannot send one.
+var errForeignPlan = failure.InvalidRequest("operators", "only the nodes can plan the operators of a SQL job; submit its script with `holdfast sql`")
+
+func hasPlan(o *holdfastv1.Operator) bool {
+	return o.GetSql() != nil || len(o.GetSink().GetSqlGate()) > 0
+}
+
+// SubmitSql implements holdfastv1.JobService.
+func (j *jobService) SubmitSql(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_ *holdfastv1.SubmitSqlResponse, err error) {
+	if r.RequestId, err = requestID(r.RequestId); err != nil {
+		return nil, err
+	}
+	return j.s.cfg.SubmitSQL(ctx, r)
+}
+
+// mayDiscard refuses to discard changes of a table that a SQL job will continue to change.
+func (j *jobService) mayDiscard(jobID, sinkID string) (err error) {
+	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if view.SinkSpecOf(jobID, sinkID).GetSqlGate() != nil && !coordinator.Ended(view.JobRecord(jobID).GetStatus()) {
+			err = failure.InvalidRequest("sink_id", "the later results of a SQL job would be wrong without this output; repair the target, or submit the script with --rebuild")
+		}
+	})
+	return err
+}
+
+// Planned administers the jobs that this node has planned. Unless a method says otherwise, its caller checks the permissions.
+type Planned struct{ jobs *jobService }
+
+// Planned returns the administration for the node's planner.
+func (s *Services) Planned() Planned { return Planned{&jobService{s: s}} }
+
+// Describe returns the leader's description of a job, or nil if there is no such job.
+func (p Planned) Describe(ctx context.Context, job string) (*holdfastv1.JobDescription, error) {
+	d, err := p.jobs.ofLeader(ctx, job)
+	if status.Code(err) == codes.NotFound {
+		return nil, nil
+	}
+	return d, err
+}
+
+// Check refuses a specification that Submit would refuse whatever the state of its job.
+func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec) error {
+	s := p.jobs.s
+	version, e := s.SettledVersion(ctx)
+	if e != nil {
+		return failure.Status(e)
+	}
+	spec, e := s.withTraits(s.withDirectory(submitted, version), version)
+	if e == nil {
+		spec, e = jobspec.Normalize(spec, version)
+	}
+	if e != nil {
+		return failure.Status(e)
+	}
+	if spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
+		return failure.InvalidRequest("settings", "a SQL job needs checkpoints in a directory; set execution.checkpointing.dir on the nodes, or with SET")
+	}
+	return failure.Status(cmp.Or(checkSpecSize(spec), s.checkSinks(ctx, spec)))
+}
+
+// Submit is like the call of that name, but accepts a plan.
+func (p Planned) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error) {
+	return p.jobs.submit(ctx, r)
+}
+
+// Abandon ends a job, deletes its state, and discards its waiting output for tables and for the terminal.
+func (p Planned) Abandon(ctx context.Context, job *holdfastv1.JobSummary) error {
+	if _, err := p.jobs.Cancel(ctx, &holdfastv1.CancelRequest{Job: job.GetName(), Purge: true}); err != nil && !coordinator.Ended(job.GetStatus()) {
+		return err
+	}
+	d, err := p.Describe(ctx, job.GetName())
+	for _, k := range d.GetSinks() {
+		id := d.Summary.JobId
+		if spec, gone := p.jobs.sinkSpec(ctx, id, k.Id); gone != nil || spec.SqlGate == nil || k.Newest == 0 {
+			continue
+		}
+		if _, err := p.jobs.DiscardOutput(ctx, &holdfastv1.DiscardOutputRequest{Job: id, SinkId: k.Id, Checkpoint: k.Newest}); err != nil {
+			p.jobs.s.log.Debug("the output of an abandoned job is not discarded; it may just have been published", "sink", k.Id, "err", err)
+		}
+	}
+	return err
+}
+
+// SnapshotOperators returns the operators of a savepoint, if the caller may read it.
+func (p Planned) SnapshotOperators(ctx context.Context, path string) (all []*holdfastv1.Operator, _ error) {
+	r, err := (&stateService{s: p.jobs.s}).open(ctx, strings.TrimSuffix(path, "/"+storage.MetadataName), access.ReadState)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	for _, o := range r.Metadata().Operators {
+		all = append(all, o.Operator)
+	}
+	return all, nil
+}

@@ -1,0 +1,31 @@
+package console
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
+)
+
+// holdNotices says why the results of a SQL job are not current.
+func (j *job) holdNotices() (out []notice) {
+	for _, part := range jobview.Query(j.JobDescription) {
+		tone := warn
+		if part.Failing {
+			tone = bad
+		}
+		if part.Held != "" {
+			out = append(out, notice{Tone: tone, Text: fmt.Sprintf("The output of %s is held: %s.", part.OperatorUID, lines(part.Held))})
+		}
+	}
+	return out
+}
+
+// queryTable has no rows unless the job is a SQL job.
+func (j *job) queryTable() *table {
+	t := newTable("Query", "", "Operator", "*Part of the query", "#Rows in", "#Rows out", "#State")
+	for _, part := range jobview.Query(j.JobDescription) {
+		t.add(code(part.OperatorUID), text(lines(part.Description)), number(part.RowsIn), number(part.RowsOut), text(bytesize.Format(part.StateBytes)))
+	}
+	return t
+}

@@ -1,0 +1,44 @@
+package stateserver
+
+import (
+	"context"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/admin"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// SQL is the part of a node that plans and runs SQL jobs.
+type SQL interface {
+	Submit(context.Context, *holdfastv1.SubmitSqlRequest) (*holdfastv1.SubmitSqlResponse, error)
+	// Run runs this node's part of the jobs until ctx ends.
+	Run(ctx context.Context)
+}
+
+// Link returns the node's access to the log.
+func (s *Server) Link() *link.Node { return s.node }
+
+// Planned returns the administration of jobs whose plans this node has made.
+func (s *Server) Planned() admin.Planned { return s.admin.Planned() }
+
+func (s *Server) submitSQL(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (*holdfastv1.SubmitSqlResponse, error) {
+	if s.cfg.SQL == nil {
+		return nil, status.Error(codes.Unimplemented, "this node was built without SQL")
+	}
+	return s.cfg.SQL.Submit(ctx, r)
+}
+
+// runSQL waits until the node has caught up, so that it starts no job that has long ended.
+func (s *Server) runSQL() {
+	if s.cfg.SQL == nil {
+		return
+	}
+	select {
+	case <-s.caughtUp:
+		s.cfg.SQL.Run(s.ctx)
+	case <-s.ctx.Done():
+	}
+}

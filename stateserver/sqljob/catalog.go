@@ -1,0 +1,93 @@
+package sqljob
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/settings"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesource"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcatalog"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// jobCatalog implements catalog.Catalog with the grants of one job.
+type jobCatalog struct {
+	table  *connector.Table
+	job    string
+	opened []*pgcatalog.Database
+	// `denied` is the refusal of a secret or a place. It is the answer to the call, whatever the planner makes of it.
+	denied error
+}
+
+func (c *jobCatalog) authorize(ctx context.Context, properties map[string]string, places []connector.Place) error {
+	c.denied = failure.Status(access.RequireNeeds(ctx, c.job, connector.Needs{Secrets: c.table.Env.Secrets.Named(properties), Places: places}))
+	return c.denied
+}
+
+// Database implements catalog.Catalog.
+func (c *jobCatalog) Database(ctx context.Context, properties map[string]string) (catalog.Database, error) {
+	return c.open(ctx, properties, false)
+}
+
+// open connects to a database that the job may write or, unless `write` is set, read.
+func (c *jobCatalog) open(ctx context.Context, properties map[string]string, write bool) (*pgcatalog.Database, error) {
+	var login postgres.Login
+	if err := settings.Pick(properties, &login); err != nil {
+		return nil, err
+	}
+	address, err := login.Parse()
+	if err != nil {
+		return nil, err
+	}
+	err = c.authorize(ctx, properties, []connector.Place{{URL: address.Place(), Write: true}})
+	if err != nil && !write {
+		err = c.authorize(ctx, properties, []connector.Place{{URL: address.Place()}})
+	}
+	if err != nil {
+		return nil, err
+	}
+	db, err := pgcatalog.Open(ctx, properties, c.table.Env)
+	if err == nil {
+		c.opened = append(c.opened, db)
+	}
+	return db, err
+}
+
+// sameDatabase reports whether two logins are known to reach one database.
+func (c *jobCatalog) sameDatabase(ctx context.Context, a, b map[string]string) bool {
+	if a["url"] == b["url"] {
+		return true
+	}
+	first, err := c.open(ctx, a, false)
+	if err != nil {
+		return false
+	}
+	second, err := c.open(ctx, b, false)
+	return err == nil && first.Info().Identity == second.Info().Identity
+}
+
+// FileColumns implements catalog.Catalog.
+func (c *jobCatalog) FileColumns(ctx context.Context, files *planv1.Connector) ([]*planv1.Column, error) {
+	spec := connector.Spec{Connector: files.GetName(), Topics: files.GetTopics(), Properties: withEdition(files.GetProperties())}
+	places, err := c.table.CheckSource(spec)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.authorize(ctx, spec.Properties, places); err != nil {
+		return nil, err
+	}
+	if spec, err = connector.ForSource(spec); err != nil {
+		return nil, err
+	}
+	return filesource.Columns(ctx, spec, c.table.Env)
+}
+
+func (c *jobCatalog) close() {
+	for _, db := range c.opened {
+		db.Close()
+	}
+}

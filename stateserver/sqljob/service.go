@@ -1,0 +1,63 @@
+// Package sqljob turns scripts into jobs, and runs their operators on the nodes. internal/sql/DESIGN.md has the rules.
+package sqljob
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/admin"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
+)
+
+// Node is the service's view of its node. A method acts with the permissions of the caller in ctx, if there is one.
+type Node interface {
+	Link() *link.Node
+	Access() *access.Guard
+	Memory() *budget.Budget
+	Connectors() *connector.Table
+	Planned() admin.Planned
+	// DialFor connects to the node itself if `address` is empty, and otherwise to the node with that client address.
+	DialFor(ctx context.Context, address string, opts ...grpc.DialOption) (*grpc.ClientConn, error)
+	// Source returns a source of the named job, if the job may use it.
+	Source(ctx context.Context, job string, spec connector.Spec) (source.Source, error)
+}
+
+// Config holds the service's settings.
+type Config struct {
+	// Node returns the node, which is created after the service.
+	Node func() Node
+	// NoWorkers leaves the operators to other nodes.
+	NoWorkers bool
+	Logger    *slog.Logger
+}
+
+// Service is the SQL of one node.
+type Service struct{ cfg Config }
+
+// New creates the service.
+func New(cfg Config) *Service { return &Service{cfg} }
+
+// refuse returns the status for an error of a script. A status stays as it is.
+func refuse(err error, script string) error {
+	if _, isStatus := status.FromError(err); isStatus {
+		return err
+	}
+	text := err.Error()
+	if located, ok := errors.AsType[*refusal.Error](err); ok {
+		text = located.Render(script)
+	}
+	return failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC, strings.ToValidUTF8(text, "?"), "field", "text"))
+}

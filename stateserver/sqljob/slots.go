@@ -1,0 +1,104 @@
+package sqljob
+
+import (
+	"context"
+	"log/slog"
+	"os"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/engine/job"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
+	"github.com/holdfast-io/holdfast/internal/version"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// slots are the slots that a node offers to one generation of a job. They suffice for all of its subtasks.
+type slots struct {
+	node  Node
+	log   *slog.Logger
+	jobID string
+	spec  *holdfastv1.JobSpec
+	count int
+}
+
+// run keeps the slots open until ctx ends.
+func (s *slots) run(ctx context.Context) {
+	cfg, err := s.config(ctx)
+	for pause := backoff.New(time.Second, time.Minute); err != nil; cfg, err = s.config(ctx) {
+		s.log.Error("this node cannot run a SQL job", "err", err)
+		if pause.Wait(ctx) != nil {
+			return
+		}
+	}
+	var all sync.WaitGroup
+	for range s.count {
+		all.Go(func() { s.keepOpen(ctx, cfg) })
+	}
+	all.Wait()
+}
+
+func (s *slots) keepOpen(ctx context.Context, cfg slot.Config) {
+	for {
+		cfg.Addresses = slot.NewAddresses([]string{job.ThisNode})
+		_, err := slot.New(cfg).Run(ctx)
+		if backoff.Sleep(ctx, time.Second) != nil {
+			return
+		}
+		s.log.Warn("a slot of a SQL job has ended, and is opened again", "err", err)
+	}
+}
+
+// config opens the job's sources. Their secrets and places were authorized with the submission, as those of sinks are.
+func (s *slots) config(ctx context.Context) (cfg slot.Config, err error) {
+	found, err := readStored(s.spec.GetOperators())
+	if err != nil {
+		return cfg, err
+	}
+	given, err := readSettings(found.script.GetSettings(), found.script.GetOverrides())
+	if err != nil {
+		return cfg, err
+	}
+	asNode := s.node.Access().AsNode(ctx)
+	cfg = slot.Config{
+		JobID: s.jobID, ProcessID: slot.RandomID(), Process: &holdfastv1.Process{Host: s.node.Link().Name(), Pid: uint32(os.Getpid())},
+		ClientName: "holdfast-sql", Version: version.Version, Logger: s.log,
+		WorkingCopyBytes: given.CopyBytes, FlushDelay: given.FlushDelay, Memory: s.node.Memory(), Embedder: embedder{ctx},
+		Program: &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings},
+		Sources: map[string]source.Source{},
+		Dial: func(address string) (*grpc.ClientConn, error) {
+			return s.node.DialFor(asNode, strings.TrimPrefix(address, job.ThisNode), job.DialOptions()...)
+		},
+	}
+	for _, o := range found.plan.GetOperators() {
+		cfg.OperatorUIDs = append(cfg.OperatorUIDs, o.GetUid())
+		if o.GetSource() == nil {
+			continue
+		}
+		if cfg.Sources[o.GetUid()], err = openSource(ctx, s.node, s.spec.GetName(), o); err != nil {
+			return cfg, err
+		}
+	}
+	return cfg, nil
+}
+
+// embedder implements slot.Embedder. A slot that its node sends away just tries again, since other nodes have slots of their own.
+type embedder struct{ ctx context.Context }
+
+// Gone implements slot.Embedder.
+func (e embedder) Gone() bool { return e.ctx.Err() != nil }
+
+// Welcomed implements slot.Embedder.
+func (embedder) Welcomed([]string) {}
+
+// Refused implements slot.Embedder.
+func (embedder) Refused(string, error) {}
+
+// SentAway implements slot.Embedder.
+func (embedder) SentAway(string, string) error { return nil }

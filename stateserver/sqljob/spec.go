@@ -1,0 +1,142 @@
+package sqljob
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"regexp"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
+	"github.com/holdfast-io/holdfast/internal/engine/givensource"
+	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// requestFor returns the submission of a plan, if the job may use its sources and sinks.
+func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.SubmitRequest, error) {
+	given, err := readSettings(s.script.GetSettings(), x.request.GetSettings())
+	if err != nil {
+		return nil, err
+	}
+	x.response.Warnings = append(x.response.Warnings, given.notes...)
+	s.script.Overrides = maps.Clone(x.request.GetSettings())
+	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool { return strings.HasPrefix(key, recoveryPrefix) })
+	r := &holdfastv1.SubmitRequest{
+		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
+		Release: fmt.Sprintf("sql-%.12s", s.script.GetDigest()), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
+	}
+	for i, planned := range s.plan.GetOperators() {
+		o := describeOperator(s.plan, planned, uint32(given.Parallelism))
+		if relational.Single(planned) {
+			o.Parallelism = 1
+			r.OwnParallelism = append(r.OwnParallelism, o.Uid)
+		}
+		if o.Sql, err = s.part(i); err != nil {
+			return nil, err
+		}
+		if err := cmp.Or(x.describeSource(ctx, planned, o), x.describeSink(ctx, planned, o)); err != nil {
+			return nil, err
+		}
+		r.Spec.Operators = append(r.Spec.Operators, o)
+	}
+	return r, nil
+}
+
+func describeOperator(p *planv1.Plan, planned *planv1.Operator, parallelism uint32) *holdfastv1.Operator {
+	o := &holdfastv1.Operator{Uid: planned.GetUid(), Name: planned.GetUid(), Parallelism: parallelism}
+	for _, in := range planned.GetInputs() {
+		edge := &holdfastv1.OperatorInput{OperatorUid: p.GetOperators()[in.GetOperator()].GetUid(), Partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}
+		if !planned.GetGate().GetDirect() {
+			edge.Partitioning = holdfastv1.Partitioning_PARTITIONING_HASH
+			edge.KeyType = "bytes"
+		}
+		o.Inputs = append(o.Inputs, edge)
+	}
+	values, sorted := relational.States(planned)
+	for _, name := range values {
+		o.States = append(o.States, &holdfastv1.StateDescriptor{Name: name, Kind: holdfastv1.StateKind_STATE_KIND_VALUE, Type: "bytes"})
+	}
+	for _, name := range sorted {
+		o.States = append(o.States, &holdfastv1.StateDescriptor{Name: name, Kind: holdfastv1.StateKind_STATE_KIND_MAP, Type: "bytes", MapKeyType: "bytes"})
+	}
+	return o
+}
+
+// edition names the defaults of the connectors in a plan. A planner that wants later ones must name them in the plan.
+const edition = defaults.Release030
+
+func withEdition(properties map[string]string) map[string]string {
+	return defaults.With(maps.Clone(properties), edition)
+}
+
+// openSource returns the source of an operator. VALUES have one empty record, at which the operator emits their rows.
+func openSource(ctx context.Context, node Node, name string, o *planv1.Operator) (source.Source, error) {
+	c := o.GetSource().GetConnector()
+	if c == nil {
+		return givensource.Source{{LeaderEpoch: -1}}, nil
+	}
+	return node.Source(ctx, name, connector.Spec{
+		Connector: c.GetName(), Topics: c.GetTopics(), Properties: withEdition(c.GetProperties()), Owner: connector.Owner{OperatorUID: o.GetUid()}, SQL: o,
+	})
+}
+
+func (x *submission) describeSource(ctx context.Context, planned *planv1.Operator, o *holdfastv1.Operator) error {
+	if planned.GetSource() == nil {
+		return nil
+	}
+	if err := checkSecrets(planned.GetSource().GetConnector().GetProperties()); err != nil {
+		return err
+	}
+	src, err := openSource(ctx, x.node, x.response.Name, planned)
+	if err != nil {
+		return err
+	}
+	s, err := src.Spec()
+	o.Source = &holdfastv1.SourceSpec{
+		Connector: s.Connector, Topics: s.Topics, Properties: s.Properties, TopicPattern: s.TopicPattern,
+		DiscoveryIntervalMs: uint64(s.DiscoveryInterval.Milliseconds()),
+	}
+	if _, stateful := src.(source.Stateful); stateful {
+		o.OperatorStates = []*holdfastv1.OperatorStateDescriptor{{Name: slot.SourceStateName, Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, Type: "bytes"}}
+	}
+	return err
+}
+
+// secretProperty matches the properties whose values must not be stored.
+var secretProperty = regexp.MustCompile(`password|secret|passphrase|token$|key\.pem$|jaas|user-?\.?info|oauthbearer\.config`)
+
+func checkSecrets(properties map[string]string) error {
+	for key, text := range properties {
+		if secretProperty.MatchString(key) && !connector.IsReference(text) {
+			return fmt.Errorf("the option %s is stored with the job, so it must refer to a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}", key)
+		}
+	}
+	return nil
+}
+
+func (x *submission) describeSink(ctx context.Context, planned *planv1.Operator, o *holdfastv1.Operator) (err error) {
+	c := planned.GetGate().GetConnector()
+	if c == nil {
+		return nil
+	}
+	o.Sink = &holdfastv1.SinkSpec{
+		Connector: c.GetName(), Topics: c.GetTopics(), Properties: withEdition(c.GetProperties()),
+		DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE,
+	}
+	if traits.OfNamedSink(c.GetName()).GetInProgram() {
+		o.Sink.Topics = []string{o.Uid}
+	}
+	if planned.GetGate().GetEncoding() == planv1.Encoding_ENCODING_TUPLES {
+		o.Sink.SqlGate, err = marshal(&planv1.Operator{Uid: o.Uid, Kind: planned.GetKind()})
+	}
+	return cmp.Or(err, failure.Status(access.RequireSink(ctx, x.response.Name, o.Sink)))
+}

@@ -1,0 +1,70 @@
+package sqljob
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+)
+
+// stored is what a job's specification and its savepoints keep of a script (rule Q11).
+type stored struct {
+	plan   *planv1.Plan
+	script *holdfastv1.SqlScript
+}
+
+// readStored returns nil if the operators are not those of a SQL job.
+func readStored(operators []*holdfastv1.Operator) (*stored, error) {
+	if len(operators) == 0 || operators[0].GetSql().GetScript() == nil {
+		return nil, nil
+	}
+	s := &stored{plan: &planv1.Plan{Session: &planv1.Session{}}, script: proto.CloneOf(operators[0].GetSql().GetScript())}
+	err := proto.Unmarshal(s.script.GetSession(), s.plan.Session)
+	for _, o := range operators {
+		part := &planv1.Operator{}
+		err = errors.Join(err, proto.Unmarshal(o.GetSql().GetPlan(), part))
+		part.Description = o.GetSql().GetDescription()
+		s.plan.Operators = append(s.plan.Operators, part)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the stored plan: %w", err)
+	}
+	return s, nil
+}
+
+// marshal gives equal plans equal bytes, so that a script can join its job.
+var marshal = proto.MarshalOptions{Deterministic: true}.Marshal
+
+// part returns the share of operator i.
+func (s *stored) part(i int) (_ *holdfastv1.SqlOperator, err error) {
+	o := proto.CloneOf(s.plan.GetOperators()[i])
+	part := &holdfastv1.SqlOperator{Description: o.GetDescription()}
+	o.Description = ""
+	if part.Plan, err = marshal(o); err != nil || i > 0 {
+		return part, err
+	}
+	part.Script = s.script
+	part.Script.Session, err = marshal(s.plan.GetSession())
+	return part, err
+}
+
+func (s *stored) bounded() bool {
+	return !slices.ContainsFunc(s.plan.GetOperators(), func(o *planv1.Operator) bool {
+		return o.GetSource().GetConnector() != nil && !o.GetSource().GetBounded()
+	})
+}
+
+// terminal returns the gate of a bare SELECT, or nil.
+func (s *stored) terminal() *planv1.Operator {
+	for _, o := range s.plan.GetOperators() {
+		if traits.OfNamedSink(o.GetGate().GetConnector().GetName()).GetInProgram() {
+			return o
+		}
+	}
+	return nil
+}

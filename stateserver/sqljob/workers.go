@@ -1,0 +1,135 @@
+package sqljob
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/connector/program"
+)
+
+const (
+	// A job has slots on at least leastNodes nodes, and on one more for each widenEvery in which it has not run.
+	leastNodes, widenEvery = 3, 3 * time.Second
+	// unreadLimit is how long a bare SELECT runs while nobody takes its rows.
+	unreadLimit = time.Minute
+	// The jobs are looked at after each change, but at least lookPause apart.
+	lookPause = 20 * time.Millisecond
+)
+
+// worker is this node's part in one generation of a job (rule Q12).
+type worker struct {
+	// `stop` is nil until the node has opened slots.
+	stop context.CancelFunc
+	// ranAt and readAt are the last times at which the job had slots, and had a reader for its rows.
+	ranAt, readAt time.Time
+}
+
+// workers keeps slots open for the SQL jobs of the cluster.
+type workers struct {
+	Config
+	node    Node
+	byID    map[string]*worker
+	running sync.WaitGroup
+}
+
+// Run opens slots for SQL jobs until ctx ends.
+func (s *Service) Run(ctx context.Context) {
+	if s.cfg.NoWorkers {
+		return
+	}
+	w := &workers{Config: s.cfg, node: s.cfg.Node(), byID: map[string]*worker{}}
+	defer w.running.Wait()
+	changes, stop := w.node.Link().Watch("")
+	defer stop()
+	for backoff.Sleep(ctx, lookPause) == nil {
+		w.node.Link().Read(func(view *coordinator.View, _ *keyed.Store) { w.look(ctx, view) })
+		select {
+		case <-changes:
+		case <-time.After(widenEvery):
+		case <-ctx.Done():
+		}
+	}
+}
+
+func (w *workers) look(ctx context.Context, view *coordinator.View) {
+	for id, own := range w.byID {
+		if j := view.JobRecord(id); j != nil && !coordinator.Ended(j.Status) {
+			continue
+		}
+		if own.stop != nil {
+			own.stop()
+		}
+		delete(w.byID, id)
+	}
+	for _, j := range view.JobRecords() {
+		if traits.IsSQL(j.Spec) && !coordinator.Ended(j.Status) {
+			w.lookAt(ctx, view, j)
+		}
+	}
+}
+
+func (w *workers) lookAt(ctx context.Context, view *coordinator.View, j *internalv1.Job) {
+	now := time.Now()
+	own := w.byID[j.JobId]
+	if own == nil {
+		own = &worker{ranAt: now, readAt: now}
+		w.byID[j.JobId] = own
+	}
+	if coordinator.AnyRuns(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
+		own.ranAt = now
+	}
+	if own.stop == nil && w.rank(view, j.Spec.Name) < nodesFor(j.Spec)+int(now.Sub(own.ranAt)/widenEvery) {
+		s := &slots{node: w.node, log: w.Logger.With("job", j.Spec.Name), jobID: j.JobId, spec: proto.CloneOf(j.Spec), count: view.StreamsOf(j.JobId)}
+		ctx, stop := context.WithCancel(ctx)
+		own.stop = stop
+		w.running.Go(func() { s.run(ctx) })
+	}
+	if !lacksReader(j) {
+		own.readAt = now
+	}
+	if now.Sub(own.readAt) > unreadLimit {
+		own.readAt = now
+		unread := &holdfastv1.JobSummary{Name: j.Spec.Name}
+		w.running.Go(func() {
+			w.Logger.Info("cancelling a SELECT whose rows nobody takes", "job", unread.Name, "err", w.node.Planned().Abandon(ctx, unread))
+		})
+	}
+}
+
+func nodesFor(spec *holdfastv1.JobSpec) int {
+	count := leastNodes
+	for _, o := range spec.Operators {
+		count = max(count, int(o.Parallelism))
+	}
+	return count
+}
+
+// rank returns how many nodes precede this one for a job. All generations of a job thus prefer the nodes that have its state.
+func (w *workers) rank(view *coordinator.View, name string) (rank int) {
+	own := xxhash.Sum64String(name + w.node.Link().ID())
+	for _, n := range view.NodeRecords() {
+		if xxhash.Sum64String(name+n.NodeId) < own {
+			rank++
+		}
+	}
+	return rank
+}
+
+func lacksReader(j *internalv1.Job) bool {
+	for _, k := range j.Sinks {
+		if k.GetProblem().GetMetadata()[program.NoProgram] != "" {
+			return true
+		}
+	}
+	return false
+}
