@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/letters"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/run"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/sink"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/sql"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/state"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/version"
@@ -50,7 +51,7 @@ func (a *app) root() *cobra.Command {
 	status := nodes.Status()
 	status.Hidden, status.Example = true, "  holdfast status"
 	root.AddCommand(status)
-	root.AddCommand(runs.Run(), jobs.List(), jobs.Describe(), runs.Logs(), jobs.Peek(), jobs.Metrics(), jobs.Stop(), jobs.Cancel(), jobs.Restore(), jobs.Resume())
+	root.AddCommand(runs.Run(), sql.Command(a.App), jobs.List(), jobs.Describe(), runs.Logs(), jobs.Peek(), jobs.Metrics(), jobs.Stop(), jobs.Cancel(), jobs.Restore(), jobs.Resume())
 	root.AddCommand(jobs.Rescale(), jobs.Rollback(), jobs.Lock(false), jobs.Lock(true), jobs.Checkpoint(), jobs.Checkpoints(), sinks.Sink())
 	root.AddCommand(states.State(), jobs.Savepoint(), jobs.Seek(), states.Diff(), states.Verify())
 	root.AddCommand((&letters.Commands{App: a.App}).DeadLetters())

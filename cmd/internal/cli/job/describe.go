@@ -73,7 +73,9 @@ func (a *Commands) lookAtJob(job string, exceptions, watch bool) func(context.Co
 func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	a.WriteField(w, "job", "%s", v.Name)
 	a.WriteField(w, "id", "%s", v.JobID)
-	if v.waits {
+	if v.waits && len(v.Query) > 0 {
+		a.WriteField(w, "status", "%s: no node has started the job yet; if that lasts, check sql.workers and the logs of the nodes", a.Style.Word(statusWaiting))
+	} else if v.waits {
 		a.WriteField(w, "status", "%s: no process works on the job; %s", a.Style.Word(statusWaiting), howToRun)
 	} else {
 		a.WriteField(w, "status", "%s", a.Style.Word(v.Status))
@@ -84,6 +86,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	for _, s := range v.Sources {
 		a.WriteField(w, "source", "%s: %s", s.OperatorUID, s.Text())
 	}
+	a.writeHolds(w, v.Query)
 	a.writeSinkProblem(w, v.Sinks)
 	a.writeDropped(w, v)
 	a.writeNearLimits(w, v)
@@ -202,6 +205,9 @@ func descriptionTables(v descriptionView) []render.Table {
 			}
 			positions.Add(name, fmt.Sprintf("%s/%d", p.Topic, p.Partition), p.NextOffset, dashNil(p.HighWatermark), dashNil(p.Lag))
 		}
+	}
+	if len(v.Query) > 0 {
+		return []render.Table{generationTable(v.Generations), queryTable(v.Query), flowTable(v.Flow), subtasks, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 	}
 	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), functionTable(v.Functions), processTable(v), subtasks, sizes, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 }

@@ -104,6 +104,8 @@ type descriptionView struct {
 	Exceptions           []exceptionView `json:"exceptions,omitempty"`
 	CheckpointCounts     view.Counts     `json:"checkpoint_counts"`
 	StandbySlots         uint32          `json:"standby_slots"`
+	// Query lists the operators of a SQL job.
+	Query []jobview.QueryPart `json:"query,omitempty"`
 	// Progress says how much of the input files a bounded job has read.
 	Progress string `json:"progress,omitempty"`
 	// Sources describes the sources that follow a database.
@@ -145,7 +147,7 @@ func viewDescription(d *holdfastv1.JobDescription) descriptionView {
 		Job: view.JobOf(d.GetSummary()), Reason: view.ErrorOf(d.GetReason()),
 		CheckpointIntervalMs: d.GetSpec().GetCheckpoint().GetIntervalMs(),
 		CheckpointCounts:     view.CountsOf(d.GetCheckpointCounts()), StandbySlots: d.GetStandbySlots(), WaitsFor: d.GetWaitsFor(),
-		Progress: readprogress.Of(d), Sources: jobview.Sources(d), Guarantees: viewGuarantees(d.GetGuarantees()),
+		Query: jobview.Query(d), Progress: readprogress.Of(d), Sources: jobview.Sources(d), Guarantees: viewGuarantees(d.GetGuarantees()),
 		Owner: d.GetOwner(), Usage: view.UsageOf(d.GetUsage()),
 	}
 	v.Lag = jobview.Of(d).Total().Lag

@@ -108,7 +108,7 @@ has died for the fourth time.`,
 	core.CompleteFlag(cmd, "restart", core.FixedWords("on-failure", "never"))
 	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
 		if f.local && !flags.Changed("log-dir") {
-			f.logDir = filepath.Join(localDir(f.job), "logs")
+			f.logDir = filepath.Join(core.PrivateDir(f.job), "logs")
 		}
 		return a.run(ctx, f, args)
 	})

@@ -1,0 +1,147 @@
+// Package sql implements the `sql` command, which submits a script and follows its job.
+package sql
+
+import (
+	"context"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// maxScript is the size up to which a script is read. The planner refuses a smaller size, with its own message.
+const maxScript = 2 << 20
+
+// command holds the flags of one invocation.
+type command struct {
+	*core.App
+	text, name, database, password, savepoint string
+	parallelism                               int
+	local, rebuild, remove                    bool
+	settings, dataRoots                       []string
+
+	// `private` is the node of --local. leavesNothing is set while it has nothing to continue or to clean up.
+	private       *nodes.Cluster
+	leavesNothing bool
+}
+
+// Command returns `holdfast sql`.
+func Command(app *core.App) *cobra.Command {
+	c := &command{App: app}
+	cmd := &cobra.Command{
+		Use: "sql [flags] FILE", GroupID: core.GroupJobs, Short: "Keep the result of a query current", Args: cobra.MaximumNArgs(1),
+		Long: `Runs a script in PostgreSQL's SQL, from FILE, from -c, or from standard input if FILE is -. The
+script is one job, which the nodes run themselves.
+
+CREATE MATERIALIZED VIEW creates an ordinary table in the database of --database, and keeps
+it equal to its query. INSERT keeps another table, a topic or a directory current. The command
+returns once the job is submitted, and waits for a job whose input ends. The same script
+continues its job, and a changed query needs --rebuild. DROP MATERIALIZED VIEW removes the
+table, its job and its replication slot.
+
+A bare SELECT prints its result, or its changes until it is interrupted, and leaves nothing.
+EXPLAIN shows the operators of a statement, and runs nothing.
+
+With --local no cluster is needed. The job runs on a private node until the command is
+interrupted, and the same command continues it. The state is kept in .holdfast, and the job
+may use the files below the current directory. The password comes from the URL, PGPASSWORD or
+.pgpass. A cluster stores the job, so there --password must refer to a secret of the nodes.`,
+		Example: `  holdfast sql --local -c "SELECT city, count(*) FROM read_csv('sales.csv') GROUP BY 1"
+  holdfast sql --local --database postgres://app@localhost/shop revenue.sql
+  holdfast sql --database postgres://app@db/shop --password '${file:shop}' --rebuild revenue.sql`,
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&c.text, "command", "c", "", "the `text` of the script, instead of FILE")
+	flags.StringVar(&c.database, "database", "", "`URL` of the PostgreSQL database in which names resolve")
+	flags.StringVar(&c.password, "password", "", "`reference` to the secret of the nodes that has the database's password")
+	flags.StringVar(&c.name, "name", "", "`name` of the job (default: its first view or target)")
+	flags.IntVarP(&c.parallelism, "parallelism", "p", 0, "`number` of subtasks for each operator that can have several (default 1)")
+	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides SET; may be repeated")
+	flags.BoolVar(&c.rebuild, "rebuild", false, "drop the job's state, read the sources again, and then replace the results")
+	flags.BoolVar(&c.remove, "remove", false, "end the job of --name, and drop its state and its replication slot, but not its results")
+	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
+	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
+	core.DataRootFlag(cmd, &c.dataRoots)
+	cmd.RunE = app.Do(func(ctx context.Context, args []string) error {
+		request, err := c.request(args, cmd.InOrStdin())
+		if err != nil {
+			return err
+		}
+		if c.local {
+			return c.runLocal(ctx, request)
+		}
+		return c.run(ctx, request)
+	})
+	return cmd
+}
+
+func (c *command) request(args []string, stdin io.Reader) (_ *holdfastv1.SubmitSqlRequest, err error) {
+	switch {
+	case c.remove && (c.name == "" || len(args) > 0 || c.text != ""):
+		return nil, exit.Errorf(exit.Usage, "--remove takes --name, and no script")
+	case !c.remove && (len(args) == 0) == (c.text == ""):
+		return nil, exit.Errorf(exit.Usage, "give the script either as FILE or with -c")
+	case len(c.dataRoots) > 0 && !c.local:
+		return nil, exit.Errorf(exit.Usage, "--data-root needs --local; on a cluster, set connector.allowed-roots on the nodes")
+	case c.rebuild && c.savepoint != "":
+		return nil, exit.Errorf(exit.Usage, "--rebuild starts without state and --from-savepoint starts with state; use only one of them")
+	}
+	r := &holdfastv1.SubmitSqlRequest{Text: c.text, Name: c.name, Rebuild: c.rebuild, Remove: c.remove, RequestId: jobs.RequestID()}
+	if len(args) > 0 {
+		if r.Text, err = readScript(args[0], stdin); err != nil {
+			return nil, exit.Errorf(exit.Usage, "%w", err)
+		}
+	}
+	if !utf8.ValidString(r.Text) {
+		return nil, exit.Errorf(exit.Usage, "the script is not UTF-8; save it in that encoding")
+	}
+	if r.Settings, err = c.jobSettings(); err != nil {
+		return nil, err
+	}
+	if r.Database, err = c.login(); err != nil {
+		return nil, err
+	}
+	r.Directory, err = os.Getwd()
+	return r, err
+}
+
+func readScript(name string, from io.Reader) (string, error) {
+	if name != "-" {
+		file, err := os.Open(name)
+		if err != nil {
+			return "", err
+		}
+		defer file.Close()
+		from = file
+	}
+	text, err := io.ReadAll(io.LimitReader(from, maxScript))
+	return strings.TrimPrefix(string(text), "\ufeff"), err
+}
+
+func (c *command) jobSettings() (map[string]string, error) {
+	all := map[string]string{}
+	for _, setting := range c.settings {
+		key, text, found := strings.Cut(setting, "=")
+		if !found {
+			return nil, exit.Errorf(exit.Usage, "--set takes KEY=VALUE, got %q", setting)
+		}
+		all[key] = text
+	}
+	if c.parallelism != 0 {
+		all["parallelism.default"] = strconv.Itoa(c.parallelism)
+	}
+	if c.savepoint != "" {
+		all["execution.state-recovery.path"] = snapshots.URL(c.savepoint)
+	}
+	return all, nil
+}

@@ -1,0 +1,165 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
+	"github.com/holdfast-io/holdfast/internal/shell"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
+)
+
+const (
+	// The job is described every firstPoll at first, so that a small query ends quickly, and later every laterPoll.
+	firstPoll, laterPoll = 20 * time.Millisecond, 500 * time.Millisecond
+	// progressEvery is the least time between two lines about the progress of the input.
+	progressEvery = 5 * time.Second
+)
+
+// follower reports on a job while the command waits for it.
+type follower struct {
+	*command
+	cluster *connect.Cluster
+	answer  *holdfastv1.SubmitSqlResponse
+	// `last` is the newest description.
+	last *holdfastv1.JobDescription
+	// `state` is the last line about the results, which was printed at stateAt. `said` has the warnings that were printed.
+	state   string
+	stateAt time.Time
+	said    map[string]bool
+	// firstCheckpoint is the newest checkpoint from before the command began.
+	firstCheckpoint uint64
+}
+
+// follow returns when the job has finished and its output is written, or when it needs the user.
+func (f *follower) follow(ctx context.Context) error {
+	f.stateAt = time.Now()
+	f.said = map[string]bool{}
+	for began := time.Now(); ; {
+		d, err := jobs.Describe(ctx, f.cluster, f.answer.GetName())
+		if err != nil {
+			return err
+		}
+		if f.last == nil {
+			f.firstCheckpoint = d.GetSummary().GetLatestCompletedCheckpoint()
+		}
+		f.last = d
+		f.warn(began)
+		if done, err := f.outcome(); done {
+			return err
+		}
+		f.report()
+		if err := jobs.Pause(ctx, min(firstPoll+time.Since(began)/20, laterPoll)); err != nil {
+			return err
+		}
+	}
+}
+
+func (f *follower) outcome() (done bool, _ error) {
+	switch now := f.last.GetSummary().GetStatus(); {
+	case f.awaitsTakeOver():
+		return false, nil
+	case now == holdfastv1.JobStatus_JOB_STATUS_FINISHED:
+		if blocked := jobview.Blockages(f.last); len(blocked) > 0 {
+			return true, exit.Errorf(exit.Refused, "%s", view.Printable(blocked[0].Text))
+		}
+		return view.UnpublishedUnits(view.SinksOf(f.last.GetSinks())) == 0, nil
+	case now == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED:
+		reason, _, _ := strings.Cut(f.last.GetReason().GetMessage(), "; once that is fixed")
+		return true, exit.Errorf(exit.Failure, "%s", view.Printable(reason))
+	case jobs.Ended(now):
+		return true, exit.Errorf(exit.Failure, "the job has ended: %s", view.Printable(cmp.Or(f.last.GetReason().GetMessage(), "it was cancelled")))
+	}
+	return false, nil
+}
+
+func (f *follower) awaitsTakeOver() bool {
+	return slices.ContainsFunc(f.last.GetGenerations(), func(g *holdfastv1.Generation) bool {
+		return g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_CANDIDATE
+	})
+}
+
+// warn prints each notice, problem of a sink, and cause of a restart once.
+func (f *follower) warn(since time.Time) {
+	var warnings []string
+	for _, t := range f.last.GetTotals() {
+		for _, n := range t.GetNotices() {
+			warnings = append(warnings, n.GetText())
+		}
+	}
+	for _, k := range f.last.GetSinks() {
+		if k.GetProblem() != nil && f.answer.GetOutputUid() == "" {
+			warnings = append(warnings, "the results are not written: "+k.GetProblem().GetMessage())
+		}
+	}
+	suspended := f.last.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED
+	for _, e := range f.last.GetExceptions() {
+		if !suspended && e.GetTimeMs() >= since.UnixMilli() && e.GetExceptionClass() != holdfastv1.ExceptionClass_EXCEPTION_CLASS_LOST {
+			warnings = append(warnings, "the job restarts: "+e.GetError().GetMessage())
+		}
+	}
+	for _, text := range warnings {
+		if !f.said[text] {
+			f.said[text] = true
+			f.Note("warning: %s", view.Printable(text))
+		}
+	}
+}
+
+// report says when the results become current, and why they are not.
+func (f *follower) report() {
+	state, urgent := f.currentState()
+	if state == "" || state == f.state || !urgent && time.Since(f.stateAt) < progressEvery {
+		return
+	}
+	f.state = state
+	f.stateAt = time.Now()
+	f.Note("%s", view.Printable(state))
+}
+
+func (f *follower) currentState() (text string, urgent bool) {
+	if f.answer.GetBounded() {
+		return readprogress.Of(f.last), false
+	}
+	newest := f.last.GetSummary().GetLatestCompletedCheckpoint()
+	if newest <= f.firstCheckpoint {
+		return "", false
+	}
+	for _, part := range jobview.Query(f.last) {
+		if part.Held != "" {
+			return "the results wait: " + part.Held, part.Failing
+		}
+	}
+	if view.UnpublishedUnits(view.SinksOf(f.last.GetSinks())) > 0 {
+		return "", false
+	}
+	return "the results are current", true
+}
+
+// sayWhatStays tells the user what a job on a private node leaves in its database.
+func (f *follower) sayWhatStays() {
+	if !holdsSlot(f.last) {
+		f.Note("the same command continues the job, and --rebuild starts it again")
+		return
+	}
+	names := "its replication slot"
+	for _, s := range f.last.GetReplicationSlots() {
+		names += " " + s.GetName()
+	}
+	f.Note("the job has stopped, and leaves its results, a publication and %s in the database. The slot keeps the database's log, which grows "+
+		"until the same command continues the job. DROP MATERIALIZED VIEW removes all three, and --remove --name %s keeps the results",
+		names, shell.Word(f.answer.GetName()))
+}
+
+func holdsSlot(d *holdfastv1.JobDescription) bool {
+	return slices.ContainsFunc(d.GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return traits.OfSource(o.GetSource()).GetHoldsSlot() })
+}

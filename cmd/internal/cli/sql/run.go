@@ -1,0 +1,114 @@
+package sql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/shell"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// submitLimit is how long a node may take for a script. Planning reads catalogs and files, and DROP waits for the database.
+const submitLimit = 2 * time.Minute
+
+// outcome is the JSON form of the answer to a script.
+type outcome struct {
+	Name        string   `json:"name"`
+	JobID       string   `json:"job_id,omitempty"`
+	Joined      bool     `json:"joined,omitempty"`
+	Explanation string   `json:"explanation,omitempty"`
+	Dropped     []string `json:"dropped,omitempty"`
+}
+
+// run submits a script, and follows its job if the job ends by itself or needs this command.
+func (c *command) run(ctx context.Context, r *holdfastv1.SubmitSqlRequest) error {
+	cluster, _, err := c.Open()
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	answer, err := c.submit(ctx, cluster, r)
+	if err != nil {
+		c.leavesNothing = c.leavesNothing && exit.CodeOf(err) == exit.Refused // after other errors the job may exist
+		return err
+	}
+	removed := (c.remove || len(answer.GetDropped()) > 0) && len(answer.GetWarnings()) == 0
+	c.leavesNothing = removed || c.leavesNothing && answer.GetJobId() == ""
+	for _, warning := range answer.GetWarnings() {
+		c.Note("warning: %s", view.Printable(warning))
+	}
+	f := &follower{command: c, cluster: cluster, answer: answer}
+	if answer.GetOutputUid() != "" {
+		return f.printRows(ctx)
+	}
+	shown := outcome{answer.GetName(), answer.GetJobId(), answer.GetJoined(), answer.GetExplanation(), answer.GetDropped()}
+	if err := c.Print(shown, func(w io.Writer) error { return c.writeOutcome(w, answer) }); err != nil {
+		return err
+	}
+	if answer.GetJobId() == "" || !answer.GetBounded() && !c.local {
+		return nil
+	}
+	err = f.follow(ctx)
+	if err != nil && c.local {
+		f.sayWhatStays()
+	}
+	return err
+}
+
+func (c *command) submit(ctx context.Context, cluster *connect.Cluster, r *holdfastv1.SubmitSqlRequest) (answer *holdfastv1.SubmitSqlResponse, _ error) {
+	var last error
+	err := cluster.DoWithin(ctx, submitLimit, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+		answer, last = holdfastv1.NewJobServiceClient(conn).SubmitSql(ctx, r)
+		return last
+	})
+	if last != nil && exit.Reason(last) == "INVALID_JOB_SPEC" {
+		return nil, c.refuse(status.Convert(last).Message())
+	}
+	return answer, err
+}
+
+// refuse prints a message whose lines show a place in the script, and returns an error without a text.
+func (c *command) refuse(message string) error {
+	fmt.Fprintln(c.Stderr, "holdfast: "+printableLines(message))
+	return &exit.Error{Code: exit.Refused}
+}
+
+func printableLines(text string) string {
+	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
+	for i, line := range lines {
+		lines[i] = view.Printable(strings.ReplaceAll(line, "\t", " "))
+	}
+	return strings.Join(lines, "\n")
+}
+
+func (c *command) writeOutcome(w io.Writer, answer *holdfastv1.SubmitSqlResponse) error {
+	text := "submitted the job " + answer.GetName()
+	switch {
+	case answer.GetExplanation() != "":
+		text = answer.GetExplanation()
+	case c.remove:
+		text = "removed the job " + answer.GetName()
+	case answer.GetJobId() == "":
+		text = "dropped " + cmp.Or(strings.Join(answer.GetDropped(), ", "), "nothing")
+	case answer.GetBounded():
+	case c.local:
+		_, console := c.private.URLs(c.private.Nodes()[0])
+		text = fmt.Sprintf("the job %s runs at %s until you interrupt this command; its console is %s", answer.GetName(), c.private.Addresses()[0], console)
+	case answer.GetJoined():
+		text = fmt.Sprintf("the job %s continues with its plan and its state", answer.GetName())
+	default:
+		text += fmt.Sprintf("; `holdfast describe %s` shows its progress", shell.Word(answer.GetName()))
+	}
+	_, err := fmt.Fprintln(w, printableLines(text))
+	return err
+}
