@@ -30,6 +30,7 @@ nav:
   - Start:
       - README.md
       - docs/tutorial.md
+      - docs/sql.md
       - docs/choosing.md
       - docs/concepts.md
       - docs/migration.md
@@ -40,6 +41,7 @@ nav:
           - TypeScript: docs/quickstart-typescript.md
   - Cookbook:
       - examples/README.md
+      - examples/postgres-view/README.md
       - examples/deduplicate/README.md
       - examples/sessions/README.md
       - examples/enrich/README.md
@@ -91,6 +93,9 @@ nav:
           - docs/reference/failed-records.md
           - docs/reference/observing.md
           - docs/reference/flink.md
+      - SQL:
+          - docs/reference/sql.md
+          - docs/reference/sql-functions.md
       - Connectors:
           - docs/reference/kafka.md
           - docs/reference/files.md
@@ -140,6 +145,7 @@ nav:
           - Raft store: raftstore/DESIGN.md
           - State server: stateserver/DESIGN.md
           - Go engine: internal/engine/DESIGN.md
+          - SQL: internal/sql/DESIGN.md
           - Python client: clients/python/DESIGN.md
           - Java client: clients/java/DESIGN.md
           - TypeScript client: clients/typescript/DESIGN.md

@@ -24,10 +24,11 @@ var languages = map[string]struct{ file, launcher string }{
 	"go":         {"main.go", "./job"},
 	"java":       {"*.java", "java"},
 	"typescript": {"job.ts", "npx"},
+	"sql":        {"job.sql", "job.sql"},
 }
 
 // endless are the recipes that run until Ctrl-C.
-var endless = []string{"enrich", "backfill", "serve-state", "postgres-revenue"}
+var endless = []string{"enrich", "backfill", "serve-state", "postgres-revenue", "postgres-view"}
 
 func TestCookbook_CommandsGiveTheExpectedOutput(t *testing.T) {
 	root := harness.ModuleRoot(t)
@@ -70,7 +71,7 @@ type recipe struct {
 func (r recipe) check(launcher string) {
 	t, patience := r.t, 5*harness.Patience() // the command may have to compile
 	readme := strings.ReplaceAll(read(t, r.dir, "README.md"), "localhost:8000", testport.Free(t, 1)[0])
-	line := regexp.MustCompile(`(?m)^.*holdfast run .* -- ` + launcher + `.*$`).FindString(readme)
+	line := regexp.MustCompile(`(?m)^.*holdfast (run .* --|sql .*) ` + launcher + `.*$`).FindString(readme)
 	if line == "" {
 		t.Fatalf("the README has no command that runs %s", launcher)
 	}
