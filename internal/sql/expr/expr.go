@@ -87,7 +87,7 @@ func NotNull(e *planv1.Expr, column func(int) bool) bool {
 		return !v.IsNull()
 	case f.traits&neverNull != 0:
 		return true
-	case f.traits&nullable != 0 || f.name == "cast" && kindOf(args[0]) == jsonb:
+	case f.traits&nullable != 0 || f.name == "cast" && (kindOf(args[0]) == jsonb || kindOf(e) == timeOfDay):
 		return false
 	case f.name == "coalesce" || f.name == "greatest" || f.name == "least":
 		return slices.ContainsFunc(args, func(arg *planv1.Expr) bool { return NotNull(arg, column) })

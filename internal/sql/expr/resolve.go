@@ -18,9 +18,8 @@ func resolve(name string, args []*planv1.Expr) (*signature, error) {
 	if len(candidates) == 0 {
 		return nil, noSuchCall(name, args)
 	}
-	operator := isOperator(name) || candidates[0].number < firstFunction
 	assumed := assumeAlike(kinds)
-	if operator {
+	if isOperator(name) || candidates[0].number < firstFunction {
 		for _, s := range candidates {
 			if slices.Equal(s.parameters, assumed) {
 				return s, nil
@@ -35,11 +34,21 @@ func resolve(name string, args []*planv1.Expr) (*signature, error) {
 	if len(candidates) > 1 {
 		candidates = reachable(candidates, assumed)
 	}
-	// Between literals, PostgreSQL also considers the operators of types that Holdfast does not have.
-	if len(candidates) != 1 || operator && slices.Max(kinds) == unknown && candidates[0].parameter(0) != text && candidates[0].number >= firstFunction {
+	if len(candidates) != 1 || hasForeignRival(name, kinds) {
 		return nil, refuse("42725", "%s is not unique", describeCall(name, args)).WithHint("add a cast to an argument")
 	}
 	return candidates[0], nil
+}
+
+// hasForeignRival reports whether the literals of a call would also fit an operator of a type that Holdfast does not have.
+func hasForeignRival(name string, kinds []planv1.Kind) bool {
+	switch name {
+	case "->", "->>", "#>", "#>>":
+		return kinds[0] == unknown
+	case "-", "*", "/", "@>", "<@", "?|":
+		return slices.Max(kinds) == unknown
+	}
+	return false
 }
 
 // reachable returns the overloads to whose parameters the kinds convert implicitly.

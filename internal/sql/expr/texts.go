@@ -167,7 +167,7 @@ func leftPart(v, count value.Value) (value.Value, error) {
 }
 
 func rightPart(v, count value.Value) (value.Value, error) {
-	s, skipped := v.Text(), int64(-int32(count.Int())) // PostgreSQL's negation overflows too
+	s, skipped := v.Text(), -count.Int()
 	if count.Int() >= 0 {
 		skipped += runeCount(s)
 	}
