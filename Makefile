@@ -341,9 +341,10 @@ pictures: ## photograph the console for docs/images: two minutes, with Chromium
 	$(call suite,pictures)
 
 .PHONY: docs
-docs: ## write the reference pages of the configuration, the metrics and the connectors, and the dashboard
+docs: ## write the reference pages of the configuration, the metrics, the connectors and SQL's functions, and the dashboard
 	go generate ./internal/config
 	go test ./stateserver/daemon -run _PageIsThe -count=1 -update
+	go test ./internal/sql/expr -run _PageIsThe -count=1 -update
 	go generate ./internal/dashboard
 
 .PHONY: site

@@ -93,6 +93,7 @@ nav:
           - docs/reference/failed-records.md
           - docs/reference/observing.md
           - docs/reference/flink.md
+          - docs/reference/sql-functions.md
       - SQL:
           - docs/reference/sql.md
           - docs/reference/sql-functions.md

@@ -190,6 +190,7 @@ var rotationGroups = []group{
 		name: "postgres", tier: rotation, part: 8, packages: list("integration/e2e/connectors"), tests: "^TestFollow_Application", variant: true,
 		needs: cluster, goTest: newestPostgres,
 	},
+	{name: "postgres", tier: rotation, part: 8, packages: list("internal/sql/expr"), tests: "^TestOracle", variant: true, goTest: newestPostgres},
 }
 
 var (

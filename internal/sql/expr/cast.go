@@ -9,9 +9,9 @@ import (
 )
 
 // castMayFail errs on the side of true.
-func castMayFail(from, to *planv1.Type) bool {
+func castMayFail(from, to *planv1.Type, explicit bool) bool {
 	switch {
-	case sameType(from, to) && sameModifier(from, to):
+	case sameType(from, to) && sameModifier(from, to), explicit && isString(to.Kind), from.Kind == timestamp && to.Kind == date:
 		return false
 	case to.Modifier != nil:
 		return true
@@ -72,6 +72,10 @@ func (c *call) checkOutput(t *planv1.Type) error {
 		return unsupported("converting "+baseName(t)+" to text under a DateStyle other than ISO", "use to_char")
 	case t.Kind == interval && c.IntervalStyle != "postgres":
 		return unsupported("converting interval to text under the IntervalStyle "+c.IntervalStyle, "use extract or to_char")
+	case isFloat(t.Kind) && c.RoundsFloats:
+		return unsupported("converting "+baseName(t)+" to text while extra_float_digits is below 1", "cast it to numeric first")
+	case t.Kind == bytea && c.EscapesBytes:
+		return unsupported("converting bytea to text while bytea_output is escape", "use encode")
 	case t.Kind == other && !castsAsPrinted(t):
 		return unsupported("converting "+t.Name+" to text", passedOnHint)
 	}

@@ -5,6 +5,7 @@ package expr
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -59,7 +60,7 @@ func Equality(e *planv1.Expr) (left, right *planv1.Expr, nullsMatch, ok bool) {
 	return arguments(e)[0], arguments(e)[1], name != "=", true
 }
 
-// MayFail reports whether an expression may return an error for some row.
+// MayFail reports whether an expression may return an error for some row. Limits of size do not count.
 func MayFail(e *planv1.Expr) bool {
 	f, args := functionOf(e), arguments(e)
 	switch {
@@ -67,12 +68,30 @@ func MayFail(e *planv1.Expr) bool {
 		return false
 	case slices.ContainsFunc(args, MayFail):
 		return true
-	case f.name == "cast":
-		return castMayFail(args[0].Type, e.Type)
+	case f.number == castNumber || f.number == assignNumber:
+		return castMayFail(args[0].Type, e.Type, f.number == castNumber)
 	case f.traits&orders != 0:
 		return kindOf(args[0]) == enum
 	}
-	return f.traits&total == 0
+	return f.traits&total == 0 && !isSafeCall(e)
+}
+
+// isSafeCall reports whether the last argument of a call rules out the function's errors.
+func isSafeCall(e *planv1.Expr) bool {
+	args := arguments(e)
+	if len(args) == 0 {
+		return false
+	}
+	last, constant := collatedConstant(args[len(args)-1])
+	switch Name(e) {
+	case "~~", "!~~", "~~*", "!~~*":
+		return constant && !strings.HasSuffix(last.Text(), `\`)
+	case "/", "%", "mod":
+		return constant && isInteger(kindOf(e)) && last.Int() > 0
+	case "substring", "substr", "split_part":
+		return len(args) == 2 || constant && last.Int() > 0
+	}
+	return false
 }
 
 // NotNull reports whether an expression is never NULL, given the columns that are never NULL.

@@ -21,8 +21,9 @@ func fieldsOn(days int64) fields {
 
 func fieldsAt(zone *value.Zone, instant int64) fields {
 	offset := zone.Offset(instant)
-	days, clock := value.SplitTimestamp(instant + offset)
-	f := fieldsOn(days)
+	days, clock := value.SplitTimestamp(instant)
+	carried, clock := value.SplitTimestamp(clock + offset)
+	f := fieldsOn(days + carried)
 	f.clock, f.offset = clock, offset
 	return f
 }

@@ -23,7 +23,7 @@ type function struct {
 type traits uint8
 
 const (
-	total     traits = 1 << iota // never fails
+	total     traits = 1 << iota // never fails, except by a limit of size
 	nullable                     // may be NULL although no argument is
 	lenient                      // may have a value although an argument is NULL
 	neverNull                    // is never NULL

@@ -213,6 +213,8 @@ func (g *generator) special(o expr.Overload, i int, kind planv1.Kind, depth int)
 	switch place := fmt.Sprint(o.Name, " ", i); {
 	case place == "repeat 1" || place == "lpad 1" || place == "rpad 1" || place == "round 1" || place == "trunc 1":
 		return "(" + g.leaf(integer) + " % 30)"
+	case place == "right 1": // minor releases of PostgreSQL disagree about the smallest integer
+		return "nullif(" + g.leaf(integer) + ", -2147483648)"
 	case o.Name == "^" || strings.HasPrefix(o.Name, "pow") || strings.HasPrefix(o.Name, "make_") && !g.oneIn(4):
 		return strconv.Itoa(g.IntN(13))
 	case kind != text:

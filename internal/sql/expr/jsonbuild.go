@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"regexp"
 	"strconv"
 	"strings"
@@ -131,8 +132,8 @@ func (c *call) checkJSONArguments(isKey func(int) bool) (err error) {
 			return unsupported(describeCall(c.name, c.exprs), passedOnHint)
 		case isKey(i) && (kind == jsonb || i == len(c.exprs)-1):
 			return unsupported(describeCall(c.name, c.exprs), "give pairs of a key, which is no jsonb, and a value")
-		case kind == interval:
-			err = c.checkOutput(e.Type)
+		case !isMoment(kind): // JSON has dates in the style of ISO
+			err = cmp.Or(err, c.checkOutput(e.Type))
 		}
 	}
 	return err

@@ -53,6 +53,13 @@ func matchLike(s, pattern string) (bool, error) {
 			return false, nil
 		default:
 			retryText = retryText[runeOffset(retryText, 1):]
+			if first := retryPattern[0]; first != '_' && first != '\\' {
+				next := strings.IndexByte(retryText, first)
+				if next < 0 {
+					return false, nil
+				}
+				retryText = retryText[next:]
+			}
 			s, pattern = retryText, retryPattern
 		}
 	}

@@ -177,7 +177,7 @@ func (d *database) compareRefusal(t *testing.T, tr trial, err error, want answer
 		return equalError, nil
 	case want.field.Name == "":
 		return bothRefuse, nil
-	case refused.Code == refusal.CodeUnsupported:
+	case refused.Code == refusal.CodeUnsupported || refused.Code == "42P21" && branching.MatchString(tr.sql): // CASE x weakens COLLATE
 		return refusedEarly, nil
 	case d.wrapsAround(err):
 		return wrappedAround, nil
@@ -283,7 +283,7 @@ func (d *database) checkPatterns(t *testing.T) {
 func (d *database) checkAlphabet(t *testing.T) {
 	var characters []rune
 	rangetable.Visit(rangetable.Assigned("13.0.0"), func(r rune) {
-		if r != 0 && !unicode.In(r, unicode.Cs, unicode.Co, unicode.Han, unicode.Hangul) && !strings.ContainsRune(redefined, r) {
+		if r != 0 && !unicode.In(r, unicode.Cs, unicode.Co, unicode.Han, unicode.Hangul) && !redefined.MatchString(string(r)) {
 			characters = append(characters, r)
 		}
 	})
@@ -307,5 +307,5 @@ func (d *database) checkAlphabet(t *testing.T) {
 	}
 }
 
-// redefined has the characters that became letters, or got an upper case, in Unicode 14 to 17.
-const redefined = ""
+// redefined matches the characters that became letters, or got an upper case, in Unicode 15 or 16.
+var redefined = regexp.MustCompile("[\u019b\u0264\u0363-\u036f\u0c04\u0f82\u0f83\u1dd3-\u1de6\U00011080\U00011081]")

@@ -139,6 +139,9 @@ func (p *templatePiece) append(out []byte, f fields) []byte {
 		return append(out, p.literal...)
 	}
 	n, width := p.number(f), p.width
+	if n == 12 && f.hour() < 0 && width > 0 && strings.HasPrefix(p.name, "HH") { // PostgreSQL keeps the place of the sign
+		width++
+	}
 	if n < 0 {
 		out, n = append(out, '-'), -n
 		if p.name == "DD" || p.name == "MS" || p.name == "US" {

@@ -116,6 +116,8 @@ func between(finite func(zone *value.Zone, a, b int64) (value.Value, error)) bui
 				return finite(zone, a.Int(), b.Int())
 			case c.InfiniteIntervals():
 				return infiniteInterval(infiniteSign(a) - infiniteSign(b))
+			case c.name == "age" && min(a.Int(), b.Int()) != value.MinusInfinity: // older versions take infinity for a late time
+				return finite(zone, a.Int(), b.Int())
 			}
 			return null, errInfiniteDifference
 		})
@@ -149,9 +151,9 @@ func age(zone *value.Zone, a, b int64) (value.Value, error) {
 func (c *call) zoneArgument(i int) (func(string) (*value.Zone, error), error) {
 	name, ok := collatedConstant(c.exprs[i])
 	if !ok {
-		return value.FindZone, nil
+		return c.FindZone, nil
 	}
-	zone, err := value.FindZone(name.Text())
+	zone, err := c.FindZone(name.Text())
 	return func(string) (*value.Zone, error) { return zone, nil }, err
 }
 
@@ -175,7 +177,14 @@ func atTimeZone(c *call) (Func, error) {
 	})
 }
 
-func dateBin(v operands) (value.Value, error) {
+func dateBin(c *call) (Func, error) {
+	if stride, ok := ConstantValue(c.exprs[0]); ok && stride.Interval().Months != 0 {
+		return nil, unsupported("date_bin with months or years", "use date_trunc with 'month', 'quarter' or 'year'")
+	}
+	return c.onAll(binStart)
+}
+
+func binStart(v operands) (value.Value, error) {
 	stride, at, origin := v[0].Interval(), v[1].Int(), v[2].Int()
 	days, multiplied := value.MulInt(stride.Days, value.Day)
 	width, added := value.AddInt(days, stride.Micros)

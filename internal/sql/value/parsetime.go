@@ -104,7 +104,7 @@ func (m *moment) read(s *Session, kind planv1.Kind) bool {
 	if (marked || isDigit(m.peek())) && !m.readClock() {
 		return false
 	}
-	return m.readZone()
+	return m.readZone(s)
 }
 
 func (m *moment) readDate(order string) bool {
@@ -187,7 +187,7 @@ func (m *moment) readClock() bool {
 	return ok
 }
 
-func (m *moment) readZone() bool {
+func (m *moment) readZone(s *Session) bool {
 	m.take(isSpace)
 	if !isLetter(m.peek()) {
 		return m.readOffset()
@@ -200,7 +200,7 @@ func (m *moment) readZone() bool {
 		m.zone = *UTC
 		return true
 	}
-	zone, err := FindZone(name)
+	zone, err := s.FindZone(name)
 	if err == nil {
 		m.zone = *zone
 	}

@@ -17,6 +17,10 @@ type Session struct {
 	// ISODates is set if PostgreSQL would print dates as AppendText does.
 	ISODates      bool
 	IntervalStyle string
+	// RoundsFloats and EscapesBytes are set if PostgreSQL would print these types differently from AppendText.
+	RoundsFloats, EscapesBytes bool
+	// shadowed has the abbreviations to which the session's zone gives another offset.
+	shadowed map[string]bool
 	// dateOrder is MDY, DMY or YMD.
 	dateOrder string
 }
@@ -37,6 +41,11 @@ func NewSession(settings *planv1.Session) (*Session, error) {
 		ISODates:      true,
 		IntervalStyle: cmp.Or(strings.ToLower(settings.GetIntervalStyle()), "postgres"),
 		dateOrder:     "MDY",
+		RoundsFloats:  settings.GetRoundsFloats(),
+		EscapesBytes:  settings.GetEscapesBytes(),
+	}
+	if s.Version >= 18 {
+		s.shadowed = zone.shadowedAbbreviations()
 	}
 	for word := range strings.SplitSeq(strings.ToUpper(settings.GetDateStyle()), ",") {
 		switch word = strings.TrimSpace(word); word {

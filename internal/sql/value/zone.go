@@ -34,13 +34,27 @@ var (
 )
 
 // FindZone returns the zone that AT TIME ZONE means by a name. An abbreviation such as CET has a fixed offset there.
-func FindZone(name string) (*Zone, error) {
+func (s *Session) FindZone(name string) (*Zone, error) {
 	if !strings.Contains(name, "/") {
+		if s.shadowed[strings.ToLower(name)] {
+			return nil, Errorf(CodeUnsupported, "time zone %s is ambiguous in this database; use a name such as 'Europe/Berlin'", Quote(name))
+		}
 		if hours, ok := abbreviations[strings.ToLower(name)]; ok {
 			return &Zone{offset: hours * Hour}, nil
 		}
 	}
 	return namedZone(name)
+}
+
+// shadowedAbbreviations returns those that have another offset in this zone, such as CST in China. PostgreSQL 18 prefers that offset.
+func (z *Zone) shadowedAbbreviations() map[string]bool {
+	shadowed := map[string]bool{}
+	for months := time.January; months < 140*12 && z.location != nil; months += 6 {
+		name, seconds := time.Date(1900, months, 1, 0, 0, 0, 0, z.location).Zone()
+		name = strings.ToLower(name)
+		shadowed[name] = shadowed[name] || abbreviations[name]*3600 != int64(seconds)
+	}
+	return shadowed
 }
 
 func sessionZone(name string) (*Zone, error) {

@@ -46,6 +46,8 @@ func (b *Binder) function(n *ast.FuncCall) (*planv1.Expr, error) {
 		return nil, unsupported("age with one argument", clockHint)
 	case name == "to_jsonb" && len(n.Args) == 1 && (n.Args[0].GetAConst().GetSval() != nil || n.Args[0].GetAConst().GetIsnull()):
 		return nil, refusal.At(-1, "42804", "could not determine the type of the argument of to_jsonb").WithHint("add ::text")
+	case name == "convert_to" && len(n.Args) == 2 && lastName(n.Args[1].GetTypeCast().GetTypeName().GetNames()) == "name":
+		return b.call(name, n.Args[0], n.Args[1].GetTypeCast().Arg) // as pg_get_viewdef prints the encoding
 	case name == "make_interval":
 		return b.makeInterval(n.Args)
 	case name == "extract" && b.Session.Version < 14:
