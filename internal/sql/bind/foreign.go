@@ -21,7 +21,7 @@ func (b *binder) createServer(s *ast.CreateForeignServerStmt) error {
 		return err
 	}
 	if !slices.Contains(wrappers, s.Fdwname) {
-		return unknown(b.offset, undefinedObject, "foreign-data wrapper", s.Fdwname, nil).WithHint("The wrappers are postgres, kafka and filesystem.")
+		return unknown(b.offset, undefinedObject, "foreign-data wrapper", s.Fdwname, nil).WithHint("the wrappers are postgres, kafka and filesystem")
 	}
 	if b.servers[s.Servername] != nil {
 		return refusal.At(b.offset, duplicateObject, "server %q already exists", s.Servername)
@@ -56,7 +56,7 @@ func (b *binder) createForeignTable(s *ast.CreateForeignTableStmt) error {
 		only(s, v.Location, "base_stmt", "servername", "options"),
 		only(s.BaseStmt, v.Location, "relation", "table_elts", "oncommit"),
 		forbid(from.wrapper == logical.Postgres, v.Location, "declaring the columns of a table in PostgreSQL",
-			"Write IMPORT FOREIGN SCHEMA public LIMIT TO (table) FROM SERVER name INTO public."),
+			"write IMPORT FOREIGN SCHEMA public LIMIT TO (table) FROM SERVER name INTO public"),
 		checkWidth(len(s.BaseStmt.TableElts), v.Location),
 		applyOptions(t.options, s.Options, nil),
 	); err != nil {
@@ -73,7 +73,7 @@ func (b *binder) declareElements(t *foreignTable, elements []*ast.Node, offset i
 		case n.GetConstraint() != nil:
 			constraints = append(constraints, n.GetConstraint())
 		case n.GetColumnDef() == nil:
-			return refusal.Unsupported(offset, kindOf(n), "List the columns.")
+			return refusal.Unsupported(offset, kindOf(n), "list the columns")
 		default:
 			if err := b.declareColumn(t, n.GetColumnDef()); err != nil {
 				return err
@@ -132,7 +132,7 @@ func constrain(t *foreignTable, c *ast.Constraint, names []string) error {
 		t.Key = columns
 	default:
 		kind := inCapitals(strings.TrimPrefix(c.Contype.String(), "CONSTR_"))
-		return refusal.Unsupported(c.Location, kind+" in a foreign table", "A foreign table takes NOT NULL and PRIMARY KEY.")
+		return refusal.Unsupported(c.Location, kind+" in a foreign table", "a foreign table takes NOT NULL and PRIMARY KEY")
 	}
 	for _, i := range columns {
 		t.Columns[i].NotNull = true
@@ -160,15 +160,15 @@ func (b *binder) alterForeignTable(s *ast.AlterTableStmt) error {
 	for _, n := range s.Cmds {
 		command := n.GetAlterTableCmd()
 		if command.Subtype != ast.AlterTableType_AT_GenericOptions {
-			return refusal.Unsupported(offset, "this form of ALTER FOREIGN TABLE", "Write ALTER FOREIGN TABLE name OPTIONS (...).")
+			return refusal.Unsupported(offset, "this form of ALTER FOREIGN TABLE", "write ALTER FOREIGN TABLE name OPTIONS (...)")
 		}
 		if err := applyOptions(t.options, command.Def.GetList().GetItems(), known); err != nil {
 			return err
 		}
 	}
 	return cmp.Or(
-		forbid(t.used, offset, "changing a table after a query has used it", "Move this statement before the query."),
-		forbid(t.Definition != "", offset, "an option for a view", "Set the option for the view's tables."),
+		forbid(t.used, offset, "changing a table after a query has used it", "move this statement before the query"),
+		forbid(t.Definition != "", offset, "an option for a view", "set the option for the view's tables"),
 	)
 }
 
@@ -179,7 +179,7 @@ func (b *binder) importSchema(s *ast.ImportForeignSchemaStmt) error {
 	}
 	if err := cmp.Or(
 		only(s, b.offset, "server_name", "remote_schema", "local_schema", "list_type", "table_list"),
-		forbid(from.wrapper != logical.Postgres, b.offset, "IMPORT FOREIGN SCHEMA from "+from.wrapper, "Use CREATE FOREIGN TABLE."),
+		forbid(from.wrapper != logical.Postgres, b.offset, "IMPORT FOREIGN SCHEMA from "+from.wrapper, "use CREATE FOREIGN TABLE"),
 	); err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (b *binder) importSchema(s *ast.ImportForeignSchemaStmt) error {
 func (b *binder) importedTables(from *server, s *ast.ImportForeignSchemaStmt) (imported []*ast.RangeVar, _ error) {
 	listed := logical.Map(s.TableList, (*ast.Node).GetRangeVar)
 	for _, v := range listed {
-		if err := cmp.Or(checkName(v), forbid(v.Schemaname != "", v.Location, "a schema in this list", "Write only the table's name.")); err != nil {
+		if err := cmp.Or(checkName(v), forbid(v.Schemaname != "", v.Location, "a schema in this list", "write only the table's name")); err != nil {
 			return nil, err
 		}
 	}

@@ -82,7 +82,7 @@ func (b *binder) fromItem(env environment, n *ast.Node) (r *relation, err error)
 		alias = item.RangeFunction.Alias
 		r, err = b.tableFunction(env, item.RangeFunction)
 	case *ast.Node_RangeTableSample:
-		err = refusal.Unsupported(locate(n), "TABLESAMPLE", "Filter by the key, as in WHERE id % 100 = 0.")
+		err = refusal.Unsupported(locate(n), "TABLESAMPLE", "filter by the key, as in WHERE id % 100 = 0")
 	default:
 		err = refusal.Unsupported(locate(n), kindOf(n), "")
 	}
@@ -109,9 +109,9 @@ func (b *binder) tableFunction(env environment, f *ast.RangeFunction) (*relation
 	offset := locate(f.Functions[0])
 	call := f.Functions[0].GetList().Items[0].GetFuncCall()
 	name := strings.Join(words(call.GetFuncname()), ".")
-	hint := "FROM takes the functions " + strings.Join(tableFunctions, ", ") + "."
+	hint := "FROM takes the functions " + strings.Join(tableFunctions, ", ")
 	if slices.Contains([]string{"tumble", "hop", "session"}, name) {
-		hint = "Group by date_bin or date_trunc."
+		hint = "group by date_bin or date_trunc"
 	}
 	if err := cmp.Or(
 		only(f, offset, "functions", "alias"),
@@ -147,7 +147,7 @@ func (b *binder) lookup(env environment, call *ast.FuncCall) (*relation, error) 
 
 func (r *relation) refuseLookup() error {
 	return forbid(r.lookup != nil, r.lookup.GetLocation(), "lookup anywhere but on the right side of JOIN or LEFT JOIN",
-		"Write FROM events JOIN lookup(table) ON ...")
+		"write FROM events JOIN lookup(table) ON ...")
 }
 
 // product joins two relations without a condition.

@@ -16,7 +16,7 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// function is a function of the script. Its body is bound again for each call, because collations follow from the arguments.
+// function is a function of the script. Its body is bound again for each call, so that constant arguments are folded.
 type function struct {
 	name       string
 	parameters []*planv1.Column
@@ -26,14 +26,14 @@ type function struct {
 }
 
 func (b *binder) createFunction(s *ast.CreateFunctionStmt) (err error) {
-	const form = "Write CREATE FUNCTION name(parameter type) RETURNS type RETURN expression."
+	const form = "write CREATE FUNCTION name(parameter type) RETURNS type RETURN expression"
 	f := &function{name: words(s.Funcname)[0], body: s.SqlBody.GetReturnStmt().GetReturnval()}
 	taken := b.functions[f.name] != nil || scalar.IsFunction(f.name) || rankings[f.name] != 0
 	if err := cmp.Or(
 		only(s, b.offset, "replace", "funcname", "parameters", "return_type", "options", "sql_body"),
 		forbid(f.body == nil || s.ReturnType == nil, b.offset, "a function without RETURNS and RETURN", form),
 		forbid(len(s.Funcname) > 1, b.offset, "a schema for a function", form),
-		forbid(taken, b.offset, fmt.Sprintf("a second function named %q", f.name), "Choose another name."),
+		forbid(taken, b.offset, fmt.Sprintf("a second function named %q", f.name), "choose another name"),
 		checkWidth(len(s.Parameters), b.offset),
 		f.applyOptions(s.Options),
 	); err != nil {
@@ -54,7 +54,7 @@ func (b *binder) createFunction(s *ast.CreateFunctionStmt) (err error) {
 		return err
 	}
 	b.functions[f.name] = f
-	return forbid(expr.HasExplicitCollation(body), scalar.Offset(f.body), "COLLATE in the text that a function returns", "Add COLLATE to an argument of the call.")
+	return forbid(expr.HasExplicitCollation(body), scalar.Offset(f.body), "COLLATE in the text that a function returns", "add COLLATE to an argument of the call")
 }
 
 func (f *function) applyOptions(options []*ast.Node) error {
@@ -65,7 +65,7 @@ func (f *function) applyOptions(options []*ast.Node) error {
 		case "volatility", "parallel", "cost": // these do not change the result
 		case "language":
 			if language := d.Arg.GetString_().GetSval(); language != "sql" {
-				return refusal.Unsupported(d.Location, "LANGUAGE "+language, "Write the function in SQL.")
+				return refusal.Unsupported(d.Location, "LANGUAGE "+language, "write the function in SQL")
 			}
 		default:
 			return refusal.Unsupported(d.Location, inCapitals(d.Defname)+" for a function", "")
@@ -112,14 +112,14 @@ func (s scope) callFunction(f *function, call *ast.FuncCall) (*planv1.Expr, erro
 			return nil, err
 		}
 	}
-	// All parameters and the result have the common collation of the arguments.
+	// The result has the common collation of the arguments, but the body sees its parameters with the default one.
 	texts := slices.DeleteFunc(slices.Clone(arguments), func(e *planv1.Expr) bool { return !isText(e.Type) })
 	common, err := s.scalar.CommonType(f.name, append(texts, logical.Null(value.TypeOf(planv1.Kind_KIND_TEXT))), call.Location)
 	if err != nil {
 		return nil, err
 	}
 	for i, e := range arguments {
-		arguments[i] = logical.Relabel(e, withCollation(e.Type, common.Collation))
+		arguments[i] = logical.Relabel(e, withCollation(e.Type, nil))
 	}
 	e, err := s.inline(f, arguments)
 	if err != nil {

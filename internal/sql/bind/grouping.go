@@ -68,7 +68,7 @@ func (s *selection) groupBy(list []*ast.Node) error {
 		switch set := n.GetGroupingSet(); {
 		case set != nil:
 			err = forbid(set.Kind != ast.GroupingSetKind_GROUPING_SET_EMPTY, set.Location, "GROUPING SETS, ROLLUP or CUBE",
-				"Write one query for each grouping, and combine them with UNION ALL.")
+				"write one query for each grouping, and combine them with UNION ALL")
 		case n.GetRowExpr().GetRowFormat() == ast.CoercionForm_COERCE_IMPLICIT_CAST:
 			err = s.groupBy(n.GetRowExpr().Args)
 		default:

@@ -19,7 +19,7 @@ func (b *binder) insert(s *ast.InsertStmt) error {
 	if err := cmp.Or(
 		only(s, offset, "relation", "cols", "select_stmt", "with_clause", "override"),
 		forbid(s.Override > ast.OverridingKind_OVERRIDING_NOT_SET, offset, "OVERRIDING", ""),
-		forbid(s.SelectStmt == nil, offset, "DEFAULT VALUES", "Write INSERT INTO table SELECT ..."),
+		forbid(s.SelectStmt == nil, offset, "DEFAULT VALUES", "write INSERT INTO table SELECT ..."),
 		checkName(s.Relation),
 	); err != nil {
 		return err
@@ -90,7 +90,7 @@ func (b *binder) insertTarget(v *ast.RangeVar) (*foreignTable, error) {
 			return t, err
 		}
 	}
-	return nil, refusal.At(v.Location, wrongObject, "cannot insert into the view %q", v.Relname).WithHint("Insert into a table.")
+	return nil, refusal.At(v.Location, wrongObject, "cannot insert into the view %q", v.Relname).WithHint("insert into a table")
 }
 
 func insertColumns(t *foreignTable, list []*ast.Node) ([]*planv1.Column, error) {

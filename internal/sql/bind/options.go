@@ -25,16 +25,16 @@ var (
 var scriptOptions = []string{"topic", "path", "key", "changelog"}
 
 const (
-	noGaps = "The result would differ from the query's answer. A SQL job follows all changes, and reads a table again after a gap."
-	noTime = "SQL jobs have no event time. Remove the option, and group by date_bin or date_trunc."
+	noGaps = "the result would differ from the query's answer; a SQL job follows all changes, and reads a table again after a gap"
+	noTime = "SQL jobs have no event time; remove the option, and group by date_bin or date_trunc"
 )
 
 // refusedOptions has a hint for each property of a connector that a script may not set.
 var refusedOptions = map[string]string{
 	"on-update": noGaps, "on-delete": noGaps, "on-truncate": noGaps, "after-gap": noGaps, "unchanged-values": noGaps,
 	"event-time": noTime, "out-of-orderness": noTime,
-	"exclude-columns": "A job reads only the columns that it uses.",
-	"columns":         "Declare the columns with CREATE FOREIGN TABLE.",
+	"exclude-columns": "a job reads only the columns that it uses",
+	"columns":         "declare the columns with CREATE FOREIGN TABLE",
 }
 
 // choices has the values of the options that the binder interprets.
@@ -58,7 +58,7 @@ func applyOptions(options map[string]string, list []*ast.Node, known []string) e
 		}
 		if known != nil && !slices.Contains(known, d.Defname) {
 			r := unknown(d.Location, undefinedObject, "option", d.Defname, known)
-			return r.WithHint("%s", cmp.Or(r.Hint, "The options here are: "+strings.Join(known, ", ")+"."))
+			return r.WithHint("%s", cmp.Or(r.Hint, "the options here are: "+strings.Join(known, ", ")))
 		}
 	}
 	return nil

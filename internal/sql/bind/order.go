@@ -31,7 +31,7 @@ func (s *selection) sortTarget(n *ast.Node, clause string) (int, error) {
 	}
 	i = logical.Intern(&s.targets, e)
 	return i, cmp.Or(checkWidth(len(s.targets), scalar.Offset(n)),
-		forbid(s.stmt.Larg != nil, scalar.Offset(n), "an expression in the ORDER BY of a set operation", "Move the set operation into FROM."))
+		forbid(s.stmt.Larg != nil, scalar.Offset(n), "an expression in the ORDER BY of a set operation", "move the set operation into FROM"))
 }
 
 func sortKey(by *ast.SortBy, column int, t *planv1.Type) (*planv1.SortKey, error) {
@@ -98,12 +98,13 @@ func (s *selection) distinctOn(order []*planv1.SortKey) (*planv1.Top, error) {
 		}
 		top.Order = append(top.Order, key)
 	}
-	return top, checkOwnOrder(top, s.from.sorted, "DISTINCT ON", offset)
+	choosesRow := slices.ContainsFunc(s.targets, func(e *planv1.Expr) bool { return !hasColumn(top.Partition, uint32(logical.Index(s.targets, e))) })
+	return top, checkOwnOrder(top, s.from.sorted && choosesRow, "DISTINCT ON", offset)
 }
 
 // checkOwnOrder refuses a Top that relies on the order of a subquery. PostgreSQL does not promise that order, but usually keeps it.
 func checkOwnOrder(top *planv1.Top, sorted bool, construct string, offset int32) error {
-	return forbid(sorted && len(top.Order) == 0, offset, construct+" that relies on the order of a subquery or view", "Repeat the ORDER BY here.")
+	return forbid(sorted && len(top.Order) == 0, offset, construct+" that relies on the order of a subquery or view", "repeat the ORDER BY here")
 }
 
 // limit applies LIMIT and OFFSET to q and, if byRank is set, to its window function.

@@ -60,7 +60,7 @@ func parseError(text string, err error) error {
 	}
 	r := refusal.At(int32(offset), syntaxError, "%.200s", failure.Message)
 	if offset > 0 && offset < len(text) && (text[offset] == '-' || text[offset] == '.' || text[offset-1] == '.') {
-		return r.WithHint(`Put the name of an option or a setting in double quotes, as in "bootstrap.servers".`)
+		return r.WithHint(`put the name of an option or a setting in double quotes, as in "bootstrap.servers"`)
 	}
 	return r
 }
@@ -103,7 +103,7 @@ func checkNesting(tokens []*ast.ScanToken) error {
 		}
 		if work > maxTokens {
 			return refusal.At(t.Start, tooComplex, "the script is too complex to parse").
-				WithHint("Move long lists to a table, and nest fewer calls of substring or overlay.")
+				WithHint("move long lists to a table, and nest fewer calls of substring or overlay")
 		}
 	}
 	return nil

@@ -65,7 +65,7 @@ func (q *query) relation(name tableName) *relation {
 
 func (b *binder) subquery(env environment, n *ast.Node) (*query, error) {
 	if n.GetSelectStmt() == nil {
-		return nil, refusal.Unsupported(-1, kindOf(n)+" as a query", "Write a SELECT.")
+		return nil, refusal.Unsupported(-1, kindOf(n)+" as a query", "write a SELECT")
 	}
 	return b.query(env, n.GetSelectStmt())
 }

@@ -51,33 +51,33 @@ var clauses = map[string][2]string{
 	"access_method":      {"USING"},
 	"agg_distinct":       {"DISTINCT in this function"},
 	"agg_filter":         {"FILTER on this function"},
-	"agg_order":          {"ORDER BY in a call", "Remove it: no supported aggregate depends on order."},
+	"agg_order":          {"ORDER BY in a call", "remove it: no supported aggregate depends on order"},
 	"agg_star":           {"* as the argument of this function"},
 	"agg_within_group":   {"WITHIN GROUP"},
-	"catalogname":        {"a name with a database", "Write schema.table."},
-	"coldeflist":         {"a column definition list", "Declare the columns with CREATE FOREIGN TABLE."},
-	"coll_clause":        {"COLLATE on a declared column", "Write COLLATE in the query."},
-	"defexpr":            {"a default for a parameter", "Pass the value in each call."},
+	"catalogname":        {"a name with a database", "write schema.table"},
+	"coldeflist":         {"a column definition list", "declare the columns with CREATE FOREIGN TABLE"},
+	"coll_clause":        {"COLLATE on a declared column", "write COLLATE in the query"},
+	"defexpr":            {"a default for a parameter", "pass the value in each call"},
 	"func_variadic":      {"VARIADIC"},
-	"if_not_exists":      {"IF NOT EXISTS", "Remove it: submitting the same script again continues its job."},
+	"if_not_exists":      {"IF NOT EXISTS", "remove it: submitting the same script again continues its job"},
 	"indirection":        {"assigning to a part of a column"},
 	"inh_relations":      {"INHERITS"},
-	"into_clause":        {"SELECT INTO", "Use CREATE MATERIALIZED VIEW."},
-	"is_local":           {"SET LOCAL", "Use SET."},
+	"into_clause":        {"SELECT INTO", "use CREATE MATERIALIZED VIEW"},
+	"is_local":           {"SET LOCAL", "use SET"},
 	"is_procedure":       {"CREATE PROCEDURE"},
 	"is_rowsfrom":        {"ROWS FROM"},
-	"lateral":            {"LATERAL", "Join a derived table that uses GROUP BY, DISTINCT ON or row_number()."},
-	"locking_clause":     {"FOR UPDATE or FOR SHARE", "Remove it: a job locks no rows."},
+	"lateral":            {"LATERAL", "join a derived table that uses GROUP BY, DISTINCT ON or row_number()"},
+	"locking_clause":     {"FOR UPDATE or FOR SHARE", "remove it: a job locks no rows"},
 	"missing_ok":         {"IF EXISTS"},
-	"on_conflict_clause": {"ON CONFLICT", "Remove it: a table with a primary key is always upserted."},
+	"on_conflict_clause": {"ON CONFLICT", "remove it: a table with a primary key is always upserted"},
 	"options":            {"an option in this statement"},
 	"ordinality":         {"WITH ORDINALITY"},
-	"recursive":          {"WITH RECURSIVE", "For a known depth, write one join for each level."},
+	"recursive":          {"WITH RECURSIVE", "for a known depth, write one join for each level"},
 	"returning_clause":   {"RETURNING"},
 	"servertype":         {"TYPE"},
-	"skip_data":          {"WITH NO DATA", "Remove it: the job fills the view."},
-	"table_space_name":   {"TABLESPACE", "Move the table afterwards with ALTER TABLE."},
-	"use_op":             {"ORDER BY with USING", "Write ASC or DESC."},
+	"skip_data":          {"WITH NO DATA", "remove it: the job fills the view"},
+	"table_space_name":   {"TABLESPACE", "move the table afterwards with ALTER TABLE"},
+	"use_op":             {"ORDER BY with USING", "write ASC or DESC"},
 }
 
 // only refuses a node of the parse tree that has any field but the handled ones, so that no clause is ever ignored.
@@ -122,7 +122,7 @@ func inCapitals(name string) string { return strings.ToUpper(strings.ReplaceAll(
 func unknown(offset int32, code, kind, name string, candidates []string) *refusal.Error {
 	r := refusal.At(offset, code, "%s %q does not exist", kind, name)
 	if nearest := spelling.Nearest(name, candidates); nearest != "" {
-		return r.WithHint("Did you mean %q?", nearest)
+		return r.WithHint("did you mean %q?", nearest)
 	}
 	return r
 }
@@ -143,7 +143,7 @@ func within(err error, offset int32, what string) error {
 
 func tooDeep(offset int32) error {
 	return refusal.At(offset, tooComplex, "the statement is nested deeper than %d levels", maxDepth).
-		WithHint("Each parenthesis, view, join, set operation and operator of a chain is a level.")
+		WithHint("each parenthesis, view, join, set operation and operator of a chain is a level")
 }
 
 func checkWidth(columns int, offset int32) error {
@@ -158,7 +158,7 @@ func (b *binder) spend(work int) error {
 	b.work += work
 	if b.work > maxWork {
 		return refusal.At(b.offset, tooComplex, "the script is too large once its views and functions are written out").
-			WithHint("Keep a part that is used many times in a materialized view of another job.")
+			WithHint("keep a part that is used many times in a materialized view of another job")
 	}
 	return b.ctx.Err()
 }

@@ -61,7 +61,7 @@ func (r *relation) qualified(ref *ast.ColumnRef) ([]field, error) {
 		return r.fields, nil
 	}
 	if len(qualifier) > 2 {
-		return nil, refusal.Unsupported(ref.Location, "a name with a database", "Write table.column.")
+		return nil, refusal.Unsupported(ref.Location, "a name with a database", "write table.column")
 	}
 	name := qualifier[len(qualifier)-1]
 	var found []rangeTable
@@ -74,7 +74,7 @@ func (r *relation) qualified(ref *ast.ColumnRef) ([]field, error) {
 	case 0:
 		missing := refusal.At(ref.Location, undefinedTable, "missing FROM-clause entry for table %q", strings.Join(qualifier, "."))
 		if names := logical.Map(r.tables, func(t rangeTable) string { return t.name.name }); len(names) > 0 {
-			return nil, missing.WithHint("The tables here are: %s.", strings.Join(names, ", "))
+			return nil, missing.WithHint("the tables here are: %s", strings.Join(names, ", "))
 		}
 		return nil, missing
 	case 1:
@@ -92,7 +92,7 @@ func (r *relation) find(ref *ast.ColumnRef) (field, error) {
 	f, err := findField(fields, name, ref.Location)
 	isTable := len(ref.Fields) == 1 && slices.ContainsFunc(r.tables, func(t rangeTable) bool { return t.name.name == name })
 	if isStar(ref) || err != nil && isTable && !slices.Contains(fieldNames(fields), name) {
-		return field{}, refusal.Unsupported(ref.Location, "a whole row as a value", "Name a column.")
+		return field{}, refusal.Unsupported(ref.Location, "a whole row as a value", "name a column")
 	}
 	return f, err
 }
@@ -131,7 +131,7 @@ func (r *relation) rename(alias *ast.Alias, offset int32) error {
 func (r *relation) addTable(t rangeTable, offset int32) error {
 	for _, other := range r.tables {
 		if other.name.name == t.name.name && (other.name.schema == t.name.schema || other.name.schema == "" || t.name.schema == "") {
-			return refusal.At(offset, duplicateAlias, "table name %q specified more than once", t.name.name).WithHint("Give one of them an alias.")
+			return refusal.At(offset, duplicateAlias, "table name %q specified more than once", t.name.name).WithHint("give one of them an alias")
 		}
 	}
 	r.tables = append(r.tables, t)

@@ -74,7 +74,7 @@ func checkDistinct(columns []string, offset int32) error {
 func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	v := s.Into.Rel
 	if err := cmp.Or(
-		forbid(s.Objtype != ast.ObjectType_OBJECT_MATVIEW, b.offset, "CREATE TABLE AS", "Use CREATE MATERIALIZED VIEW."),
+		forbid(s.Objtype != ast.ObjectType_OBJECT_MATVIEW, b.offset, "CREATE TABLE AS", "use CREATE MATERIALIZED VIEW"),
 		forbid(v.Relpersistence != "p", b.offset, "UNLOGGED", ""),
 		only(s, b.offset, "query", "into", "objtype"),
 		only(s.Into, v.Location, "rel", "col_names", "on_commit"), // the grammar has ON COMMIT only for tables
@@ -106,7 +106,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 func checkReserved(columns []string, offset int32) error {
 	for _, name := range columns {
 		if strings.HasPrefix(name, "_holdfast") || slices.Contains(systemColumns, name) {
-			return refusal.At(offset, duplicateColumn, "the column name %q is reserved", name).WithHint("Leave the column out, or rename it with AS.")
+			return refusal.At(offset, duplicateColumn, "the column name %q is reserved", name).WithHint("leave the column out, or rename it with AS")
 		}
 	}
 	return nil
@@ -116,7 +116,7 @@ var systemColumns = []string{"ctid", "xmin", "xmax", "cmin", "cmax", "tableoid"}
 
 func (b *binder) needHome() error {
 	if b.home == nil {
-		return refusal.At(b.offset, notReady, "a materialized view needs a database").WithHint("Pass --database URL.")
+		return refusal.At(b.offset, notReady, "a materialized view needs a database").WithHint("pass --database URL")
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (b *binder) needHome() error {
 // checkOwner refuses the name of a view if a table has that name, unless this job has created the table.
 func (b *binder) checkOwner(name tableName, offset int32) error {
 	if name.schema == "" {
-		return refusal.At(offset, notReady, "no schema has been selected to create in").WithHint("Write schema.view.")
+		return refusal.At(offset, notReady, "no schema has been selected to create in").WithHint("write schema.view")
 	}
 	t, err := b.home.database.Table(b.ctx, name.schema, name.name)
 	switch {
@@ -132,10 +132,10 @@ func (b *binder) checkOwner(name tableName, offset int32) error {
 		return err
 	case t.Job == "":
 		return refusal.At(offset, duplicateTable, "relation %q already exists, and Holdfast did not create it", name.name).
-			WithHint("Choose another name, or write to the table with INSERT.")
+			WithHint("choose another name, or write to the table with INSERT")
 	case t.Job != cmp.Or(b.request.Job, b.script.Name):
 		return refusal.At(offset, duplicateTable, "the materialized view %q belongs to the job %q", name.name, t.Job).
-			WithHint("Pass that job's name as --name, or drop the view first.")
+			WithHint("pass that job's name as --name, or drop the view first")
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (b *binder) drop(s *ast.DropStmt) error {
 	kind := inCapitals(strings.TrimPrefix(s.RemoveType.String(), "OBJECT_"))
 	if err := cmp.Or(
 		forbid(s.RemoveType != ast.ObjectType_OBJECT_MATVIEW, b.offset, "DROP "+kind, runInDatabase),
-		forbid(s.Behavior == ast.DropBehavior_DROP_CASCADE, b.offset, "CASCADE", "Drop the dependent objects first."),
+		forbid(s.Behavior == ast.DropBehavior_DROP_CASCADE, b.offset, "CASCADE", "drop the dependent objects first"),
 		only(s, b.offset, "objects", "remove_type", "behavior", "missing_ok"),
 		b.needHome(),
 	); err != nil {
@@ -161,7 +161,7 @@ func (b *binder) drop(s *ast.DropStmt) error {
 
 func (b *binder) dropView(parts []string, mayBeMissing bool) error {
 	if len(parts) > 2 {
-		return refusal.Unsupported(b.offset, "a name with a database", "Write schema.view.")
+		return refusal.Unsupported(b.offset, "a name with a database", "write schema.view")
 	}
 	name := tableName{strings.Join(parts[:len(parts)-1], ""), parts[len(parts)-1]}
 	t, err := b.home.database.Table(b.ctx, name.schema, name.name)

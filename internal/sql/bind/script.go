@@ -149,25 +149,25 @@ func (b *binder) statement(n *ast.Node) error {
 	case *ast.Node_ImportForeignSchemaStmt:
 		return b.importSchema(s.ImportForeignSchemaStmt)
 	case *ast.Node_RefreshMatViewStmt:
-		return refusal.Unsupported(b.offset, "REFRESH MATERIALIZED VIEW", "The view's job keeps it current.")
+		return refusal.Unsupported(b.offset, "REFRESH MATERIALIZED VIEW", "the view's job keeps it current")
 	}
 	return refusal.Unsupported(b.offset, "the statement "+kindOf(n), runInDatabase)
 }
 
-const runInDatabase = "A script only defines a job. Run other statements in the database, for example with psql."
+const runInDatabase = "a script only defines a job; run other statements in the database, for example with psql"
 
 // checkPurpose refuses a script that does nothing, or that does things which exclude each other.
 func (b *binder) checkPurpose() error {
 	outputs := b.script.Outputs
 	if len(outputs) == 0 && !b.drops {
-		return refusal.At(b.offset, syntaxError, "the script has no result").WithHint("Add SELECT, INSERT or CREATE MATERIALIZED VIEW.")
+		return refusal.At(b.offset, syntaxError, "the script has no result").WithHint("add SELECT, INSERT or CREATE MATERIALIZED VIEW")
 	}
 	for _, o := range outputs {
 		if b.drops {
-			return refusal.Unsupported(o.Offset, "a query in a script with DROP", "To change a view, submit its new query with --rebuild.")
+			return refusal.Unsupported(o.Offset, "a query in a script with DROP", "to change a view, submit its new query with --rebuild")
 		}
 		if o.Table.Endpoint.Connector == logical.Program && len(outputs) > 1 {
-			return refusal.Unsupported(o.Offset, "a bare SELECT beside another result", "Run the SELECT as a script of its own.")
+			return refusal.Unsupported(o.Offset, "a bare SELECT beside another result", "run the SELECT as a script of its own")
 		}
 	}
 	return nil
@@ -179,10 +179,10 @@ func (b *binder) set(s *ast.VariableSetStmt) error {
 	}
 	name := strings.ToLower(s.Name)
 	if slices.Contains([]string{"search_path", "datestyle", "intervalstyle", "role", "extra_float_digits", "bytea_output"}, name) {
-		return refusal.Unsupported(b.offset, "SET "+name, "SET takes the time zone and the settings of a job.")
+		return refusal.Unsupported(b.offset, "SET "+name, "SET takes the time zone and the settings of a job")
 	}
 	if s.Kind != ast.VariableSetKind_VAR_SET_VALUE || len(s.Args) != 1 {
-		return refusal.Unsupported(b.offset, "this form of SET", `Write SET "name" = 'value'.`)
+		return refusal.Unsupported(b.offset, "this form of SET", `write SET "name" = 'value'`)
 	}
 	text, err := literal(s.Args[0])
 	if err != nil {
@@ -197,10 +197,10 @@ func (b *binder) set(s *ast.VariableSetStmt) error {
 
 func (b *binder) setTimeZone(zone string) (err error) {
 	if b.work > 0 {
-		return refusal.Unsupported(b.offset, "setting the time zone after a query or function", "A job has one time zone. Set it first.")
+		return refusal.Unsupported(b.offset, "setting the time zone after a query or function", "a job has one time zone; set it first")
 	}
 	if _, err := strconv.ParseFloat(zone, 64); err == nil || zone == "" {
-		return refusal.Unsupported(b.offset, "a time zone without a name", "Write a name such as 'Europe/Berlin'.")
+		return refusal.Unsupported(b.offset, "a time zone without a name", "write a name such as 'Europe/Berlin'")
 	}
 	b.script.Session.TimeZone = zone
 	if b.scalar.Session, err = value.NewSession(b.script.Session); err != nil {

@@ -62,7 +62,7 @@ func (b *binder) plainSelect(env environment, stmt *ast.SelectStmt) (*query, err
 		}
 	}
 	if len(s.targets) == 0 {
-		return nil, refusal.Unsupported(-1, "SELECT without columns", "Select a constant.")
+		return nil, refusal.Unsupported(-1, "SELECT without columns", "select a constant")
 	}
 	where, err := s.plain("WHERE").condition(stmt.WhereClause)
 	if err != nil {

@@ -41,19 +41,19 @@ func (b *binder) sinkOf(t *foreignTable, columns []*planv1.Column, offset int32)
 		return to, nil
 	}
 	to.Endpoint.Encoding = planv1.Encoding_ENCODING_CHANGES
-	return to, cmp.Or(forbid(len(to.Key) > 0, offset, "the option changelog with a key", "Remove one of them."), checkReserved(namesOf(columns), offset))
+	return to, cmp.Or(forbid(len(to.Key) > 0, offset, "the option changelog with a key", "remove one of them"), checkReserved(namesOf(columns), offset))
 }
 
 func checkWritable(t *foreignTable, columns []*planv1.Column, offset int32) error {
 	if t.server.wrapper != logical.Postgres && len(columns) < len(t.Columns) {
-		return refusal.Unsupported(offset, "leaving out columns of a topic or of files", "Select NULL for them.")
+		return refusal.Unsupported(offset, "leaving out columns of a topic or of files", "select NULL for them")
 	}
 	for _, c := range columns {
 		if t.Generated[c.Name] != "" {
-			return refusal.At(offset, wrongObject, "cannot insert into the generated column %q", c.Name).WithHint("List the other columns after the table.")
+			return refusal.At(offset, wrongObject, "cannot insert into the generated column %q", c.Name).WithHint("list the other columns after the table")
 		}
 		if len(c.Field) > 0 {
-			return refusal.Unsupported(offset, "writing to a column with the option field", "Name the column as the field.")
+			return refusal.Unsupported(offset, "writing to a column with the option field", "name the column as the field")
 		}
 	}
 	return nil
@@ -82,7 +82,7 @@ func (b *binder) postgresSink(s *server, offset int32) (*logical.Endpoint, error
 		b.sinks[identity] = &logical.Endpoint{Connector: logical.Postgres, Encoding: planv1.Encoding_ENCODING_TUPLES, Properties: properties}
 	}
 	return b.sinks[identity], forbid(!maps.Equal(properties, b.sinks[identity].Properties), offset,
-		"writing to one database through servers with different options", "All results in a database change in one transaction. Use one server for them.")
+		"writing to one database through servers with different options", "all results in a database change in one transaction; use one server for them")
 }
 
 func kafkaSink(t *foreignTable, to *logical.Table, offset int32) (*logical.Endpoint, error) {
@@ -92,7 +92,7 @@ func kafkaSink(t *foreignTable, to *logical.Table, offset int32) (*logical.Endpo
 	properties := t.properties("scan.", "group.id", "isolation.level", "partition.discovery.", "commit.offsets.")
 	setDefault(properties, "format", "json")
 	return &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties},
-		forbid(strings.HasPrefix(properties["format"], "debezium"), offset, "writing Debezium's format", "Use a PRIMARY KEY, or the option changelog.")
+		forbid(strings.HasPrefix(properties["format"], "debezium"), offset, "writing Debezium's format", "use a PRIMARY KEY, or the option changelog")
 }
 
 // place is a table, a topic or a path that the job reads or writes.
@@ -142,11 +142,11 @@ func (b *binder) checkPlaces() error {
 		for _, p := range b.read {
 			if p.overlaps(target) {
 				return refusal.At(p.offset, notSupported, "a job may not read its own target %s", target.name).
-					WithHint("Define the query as a view before this statement, and read that view.")
+					WithHint("define the query as a view before this statement, and read that view")
 			}
 		}
 		if slices.ContainsFunc(b.written[:i], target.overlaps) {
-			return refusal.At(target.offset, notSupported, "the job writes to %s twice", target.name).WithHint("Combine the queries with UNION ALL.")
+			return refusal.At(target.offset, notSupported, "the job writes to %s twice", target.name).WithHint("combine the queries with UNION ALL")
 		}
 	}
 	return nil

@@ -42,8 +42,8 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 	t.used = true
 	b.read = append(b.read, placesOf(t, from.Topics, offset)...)
 	return from, cmp.Or(err,
-		forbid(t.option("changelog") == "true", offset, "reading a table with the option changelog", "Declare _holdfast_weight as a column instead."),
-		forbid(t.option("key") != "", offset, "reading a table with the option key", "Declare a PRIMARY KEY instead."))
+		forbid(t.option("changelog") == "true", offset, "reading a table with the option changelog", "declare _holdfast_weight as a column instead"),
+		forbid(t.option("key") != "", offset, "reading a table with the option key", "declare a PRIMARY KEY instead"))
 }
 
 func postgresSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
@@ -56,8 +56,8 @@ func postgresSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
 	case t.LacksIdentity && t.option("emit") != "inserts" && mode != "snapshot":
 		name := quoted(t.Schema) + "." + quoted(t.Name)
 		return nil, refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
-			WithHint("Add a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL in the database. "+
-				"If the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script.", name, name)
+			WithHint("add a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL in the database; "+
+				"if the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script", name, name)
 	}
 	if t.server.source == nil {
 		t.server.source = &logical.Endpoint{
@@ -99,7 +99,7 @@ func checkFiles(t *foreignTable, offset int32) error {
 	if format := t.option("format"); !slices.Contains([]string{"csv", "json", "parquet", "avro"}, format) {
 		return refusal.At(offset, badParameter, "the option format of the table %q must be csv, json, parquet or avro, got %.40q", t.Name, format)
 	}
-	return forbid(len(t.Key) > 0 || t.option("key") != "", offset, "a key for files", "Files only append. Use DISTINCT ON to keep one row of each key.")
+	return forbid(len(t.Key) > 0 || t.option("key") != "", offset, "a key for files", "files only append; use DISTINCT ON to keep one row of each key")
 }
 
 // topicsOf returns the names by which the connector knows a table.

@@ -62,7 +62,7 @@ func (b *binder) qualify(schema, name string) tableName {
 func checkName(v *ast.RangeVar) error {
 	return cmp.Or(
 		only(v, v.Location, "schemaname", "relname", "inh", "relpersistence", "alias"),
-		forbid(!v.Inh, v.Location, "ONLY", "Name the table without ONLY."),
+		forbid(!v.Inh, v.Location, "ONLY", "name the table without ONLY"),
 	)
 }
 
@@ -133,7 +133,7 @@ func (b *binder) unknownTable(s *server, name tableName, offset int32) error {
 		r.Message += fmt.Sprintf(" in the schema %q", name.schema)
 	}
 	if s == nil && r.Hint == "" {
-		return r.WithHint("Pass --database URL, or declare the table with CREATE FOREIGN TABLE.")
+		return r.WithHint("pass --database URL, or declare the table with CREATE FOREIGN TABLE")
 	}
 	return r
 }

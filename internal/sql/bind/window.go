@@ -37,7 +37,7 @@ func (s scope) windowFunction(name string, call *ast.FuncCall) (*planv1.Expr, er
 		return nil, refusal.At(offset, windowingError, "window functions are not allowed in %s", s.clause)
 	case rankings[name] == 0:
 		return nil, refusal.Unsupported(offset, "the window function "+name,
-			"Only row_number, rank and dense_rank work, under a limit. For an aggregate, join a derived table with GROUP BY.")
+			"only row_number, rank and dense_rank work, under a limit; for an aggregate, join a derived table with GROUP BY")
 	case len(call.Args) > 0:
 		return nil, refusal.At(offset, undefinedFunction, "%s takes no arguments", name)
 	}
@@ -57,7 +57,7 @@ func (s scope) windowFunction(name string, call *ast.FuncCall) (*planv1.Expr, er
 		only(call, offset, "funcname", "over", "funcformat"),
 		checkOwnOrder(w.top, s.from.sorted, "a window function", offset),
 		forbid(!proto.Equal(first.top, w.top) || !slices.EqualFunc(first.keys, w.keys, logical.Equal), offset,
-			"a second window function in one SELECT", "Compute each rank in a derived table of its own, and join them."),
+			"a second window function in one SELECT", "compute each rank in a derived table of its own, and join them"),
 	)
 }
 
@@ -100,7 +100,7 @@ func (s scope) bindWindow(d *ast.WindowDef, named []*ast.Node) (*window, error) 
 // baseWindow returns the window that d extends, or an empty one.
 func (s scope) baseWindow(d *ast.WindowDef, named []*ast.Node) (*window, error) {
 	if err := cmp.Or(
-		forbid(d.FrameOptions&explicitFrame != 0, d.Location, "a window frame", "Remove it: ranks do not depend on the frame."),
+		forbid(d.FrameOptions&explicitFrame != 0, d.Location, "a window frame", "remove it: ranks do not depend on the frame"),
 		only(d, d.Location, "name", "refname", "partition_clause", "order_clause", "frame_options"),
 		checkWidth(len(d.PartitionClause)+len(d.OrderClause), d.Location),
 		s.spend(len(named)),

@@ -35,14 +35,17 @@ func conjuncts(conditions ...[]*planv1.Expr) []*planv1.Expr {
 	return append(safe, failing...)
 }
 
-// factor turns (a AND b) OR (a AND c) into a, (b OR c). A term that may fail stays after the terms that guard it.
+// factor turns (a AND b) OR (a AND c) into a, (b OR c). A term that may fail stays after the terms that guard it, unless it
+// could be the key of a join.
 func factor(e *planv1.Expr) []*planv1.Expr {
 	branches := logical.Map(terms("or", e), func(branch *planv1.Expr) []*planv1.Expr { return terms("and", branch) })
 	if len(branches) < 2 || len(branches[0]) > maxCompared {
 		return []*planv1.Expr{e}
 	}
 	common, _ := partition(branches[0], func(term *planv1.Expr) bool {
-		return !expr.MayFail(term) && every(branches, func(branch []*planv1.Expr) bool { return logical.Index(branch, term) >= 0 })
+		a, b, _, isEquality := expr.Equality(term)
+		movable := !expr.MayFail(term) || isEquality && !isConstant(a) && !isConstant(b)
+		return movable && every(branches, func(branch []*planv1.Expr) bool { return logical.Index(branch, term) >= 0 })
 	})
 	if len(common) == 0 {
 		return []*planv1.Expr{e}

@@ -135,6 +135,8 @@ func (d *described) top(t *planv1.Top, in side) {
 	d.summary = function + "() OVER (" + strings.TrimSpace(clause("PARTITION BY ", d.key)+orderBy(t.Order, in.columns)) + ")"
 	if t.Limit != nil {
 		d.summary += fmt.Sprint(" <= ", *t.Limit)
+	} else {
+		d.warnings = append(d.warnings, "OFFSET has no LIMIT, so all rows must fit in memory, and are read again after each change")
 	}
 	if t.Offset > 0 {
 		d.summary += fmt.Sprint(" OFFSET ", t.Offset)

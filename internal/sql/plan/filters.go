@@ -86,6 +86,9 @@ const unlimited = math.MaxInt64
 
 // rankLimit returns the highest rank for which a condition can be true, and whether the condition is true for all ranks up to that one.
 func rankLimit(e *planv1.Expr, rank int) (limit int64, exact bool) {
+	if v, ok := expr.ConstantValue(e); ok && !v.Bool() {
+		return 0, false
+	}
 	name := expr.Name(e)
 	operands := logical.Arguments(e)
 	isRank := func(operand *planv1.Expr) bool { return isColumn(operand) && int(operand.GetColumn()) == rank }

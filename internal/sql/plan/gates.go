@@ -62,9 +62,9 @@ func resultOf(o *logical.Output, f *facts) (*planv1.Result, error) {
 }
 
 var changingHints = map[string]string{
-	logical.Postgres:   "Insert all columns of a primary key, set the table's option key, or use CREATE MATERIALIZED VIEW.",
-	logical.Kafka:      "Declare a PRIMARY KEY, or set the option changelog to get rows with weights.",
-	logical.Filesystem: "Set the option changelog to get rows with weights.",
+	logical.Postgres:   "insert all columns of a primary key, set the table's option key, or use CREATE MATERIALIZED VIEW",
+	logical.Kafka:      "declare a PRIMARY KEY, or set the option changelog to get rows with weights",
+	logical.Filesystem: "set the option changelog to get rows with weights",
 }
 
 // chooseKey chooses the primary key of a materialized view.

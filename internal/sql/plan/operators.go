@@ -51,7 +51,7 @@ func build(outputs []*logical.Output) (*planv1.Plan, error) {
 
 func tooLarge() error {
 	return refusal.At(-1, "54001", "a plan may have at most %d operators and %d MiB", maxOperators, maxPlanBytes>>20).
-		WithHint("Divide the script into several jobs, and move long lists to a table.")
+		WithHint("divide the script into several jobs, and move long lists to a table")
 }
 
 func (b *builder) add(kind string, op *planv1.Operator) uint32 {
@@ -168,7 +168,7 @@ func (b *builder) stateful(n *logical.Node, inputs []stream) ([]*planv1.Input, e
 		return b.share("aggregate", op)
 	case n.Op == logical.Top:
 		if n.Top.EmitsRank && n.Top.Limit == nil {
-			return nil, refusal.Unsupported(n.Offset, "a rank without a limit", "Compute the rank in a derived table, and add WHERE rank <= 10 outside it.")
+			return nil, refusal.Unsupported(n.Offset, "a rank without a limit", "compute the rank in a derived table, and add WHERE rank <= 10 outside it")
 		}
 		op.Kind = &planv1.Operator_Top{Top: n.Top}
 		op.Single = len(n.Top.Partition) == 0
@@ -176,7 +176,7 @@ func (b *builder) stateful(n *logical.Node, inputs []stream) ([]*planv1.Input, e
 	case n.Lookup:
 		if !inputs[0].appends {
 			return nil, refusal.Unsupported(n.Offset, "lookup for rows that can change",
-				"The left side must come from files or from a topic without a key. Otherwise join the table itself.")
+				"the left side must come from files or from a topic without a key; otherwise join the table itself")
 		}
 		op.Kind = &planv1.Operator_Lookup{Lookup: &planv1.Lookup{Join: joinOf(n)}}
 		op.Single = true

@@ -25,7 +25,7 @@ DROP MATERIALIZED VIEW revenue; CREATE MATERIALIZED VIEW ^revenue AS SELECT 1 --
 SET parallelism.^default = 2 -- double quotes
 ^RESET ALL -- SET
 ^SET TIME ZONE 'Mars/Base' -- Mars/Base
-SELECT 1; ^SET TIME ZONE 'UTC' -- Set it first
+SELECT 1; ^SET TIME ZONE 'UTC' -- set it first
 SELECT ^cnets FROM orders -- "cents"
 SELECT 1 FROM ^ordres -- "orders"
 SELECT 1 FROM ^clikcs -- "clicks"
@@ -58,8 +58,8 @@ SELECT ^string_agg(note, ',') FROM orders -- string_agg
 SELECT id FROM orders ORDER BY ^id USING > -- USING
 SELECT id FROM orders ORDER BY ^note -- COLLATE "C"
 CREATE MATERIALIZED VIEW v AS SELECT id FROM orders ORDER BY ^note LIMIT 1 -- COLLATE "C"
-SELECT id FROM (TABLE orders ORDER BY cents) x LIMIT ^1 -- Repeat the ORDER BY
-SELECT DISTINCT ON (^customer) id FROM (TABLE orders ORDER BY cents) x -- Repeat the ORDER BY
+SELECT id FROM (TABLE orders ORDER BY cents) x LIMIT ^1 -- repeat the ORDER BY
+SELECT DISTINCT ON (^customer) id FROM (TABLE orders ORDER BY cents) x -- repeat the ORDER BY
 SELECT ^sum(cents) OVER () FROM orders -- window function sum
 SELECT ^rank() OVER (ORDER BY id) FROM orders -- without a limit
 SELECT ^rank() OVER (ORDER BY id) FROM orders ORDER BY id DESC LIMIT 1 -- without a limit
