@@ -62,6 +62,7 @@ var quickGroups = []group{
 }
 
 var commitGroups = []group{
+	{name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
 		needs: slices.Concat(list("programs", "last release", "postgres"), clients),

@@ -1,0 +1,65 @@
+package sqlcheck_test
+
+import (
+	"flag"
+	"fmt"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/integration/sqlcheck"
+)
+
+var (
+	firstSeed  = flag.Uint64("sql.seed", 1, "the seed of the first schema")
+	queryCount = flag.Uint64("sql.queries", 500, "the number of generated queries")
+)
+
+const (
+	queriesPerSchema      = 50
+	transactionsPerSchema = 10
+)
+
+func TestGenerated_EqualsPostgreSQL(t *testing.T) {
+	d := startDatabase(t)
+	var answers, filled, held int
+	for i := range max(1, *queryCount/queriesPerSchema) {
+		for _, c := range d.runSeed(*firstSeed + i) {
+			answers += c.answers
+			filled += c.filled
+			held += c.held
+		}
+	}
+	t.Logf("%d answers compared: %d with rows, %d with an error", answers, filled, held)
+	if filled < answers/2 {
+		t.Errorf("only %d of %d answers had rows, want at least half", filled, answers)
+	}
+}
+
+func (d *database) runSeed(seed uint64) (all []*comparison) {
+	g := sqlcheck.New(seed)
+	g.MayFail = true
+	d.reset(g.Schema(), g.Tables()...)
+	for i := range uint64(queriesPerSchema) {
+		queries := []string{g.Query()}
+		script := asView(queries[0])
+		switch i % 10 {
+		case 0: // the binder gets the query as PostgreSQL prints it
+			d.run(fmt.Sprintf("CREATE VIEW v%d AS %s", i, queries[0]))
+			script = asView(fmt.Sprint("TABLE v", i))
+		case 1:
+			queries = append(queries, g.Query(), queries[0])
+			script += "; CREATE MATERIALIZED VIEW other AS " + queries[1] + "; CREATE MATERIALIZED VIEW again AS TABLE result"
+		case 2:
+			script = queries[0]
+		}
+		all = append(all, d.compare(seed*queriesPerSchema+i, script, queries...))
+	}
+	d.follow(fmt.Sprint("-sql.seed=", seed), all, transactions(g))
+	return all
+}
+
+func transactions(g *sqlcheck.Generator) (all []string) {
+	for range transactionsPerSchema {
+		all = append(all, g.Transaction())
+	}
+	return all
+}
