@@ -153,16 +153,24 @@ func (s scope) resolve(n *ast.Node) (*planv1.Expr, error) {
 			return nil, err
 		}
 		s.selection.mention(f, n.ColumnRef.Location)
-		return f.value, nil
+		return s.repeat(f.value)
 	case *ast.Node_ParamRef:
 		if i := int(n.ParamRef.Number); i >= 1 && i <= len(s.arguments) {
-			return s.arguments[i-1], nil
+			return s.repeat(s.arguments[i-1])
 		}
 		return nil, refusal.At(n.ParamRef.Location, undefinedObject, "there is no parameter $%d", n.ParamRef.Number)
 	case *ast.Node_FuncCall:
 		return s.resolveCall(n.FuncCall)
 	}
 	return nil, nil
+}
+
+// repeat counts the work for one more use of an expression, such as the argument of a function.
+func (b *binder) repeat(e *planv1.Expr) (*planv1.Expr, error) {
+	if err := b.spend(logical.Size(maxWork, e) - 1); err != nil {
+		return nil, err
+	}
+	return e, nil
 }
 
 func (s scope) resolveCall(call *ast.FuncCall) (*planv1.Expr, error) {

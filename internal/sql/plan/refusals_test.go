@@ -23,7 +23,7 @@ func cases(t testing.TB, name, separator string) []string {
 
 // Each case is a script with ^ at the position of the refusal, and then a comment with a part of the message or hint.
 func TestCompile_Refuses(t *testing.T) {
-	for _, line := range cases(t, "refusals.sql", "\n") {
+	for _, line := range append(cases(t, "refusals.sql", "\n"), "SELECT 1 ^\x00 WHERE false -- zero bytes", "SELECT '^\xff' -- UTF-8") {
 		marked, want, _ := strings.Cut(line, " -- ")
 		_, err := compile(t, strings.Replace(marked, "^", "", 1))
 		var r *refusal.Error
