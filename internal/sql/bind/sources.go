@@ -6,7 +6,9 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"github.com/sqlc-dev/oliphant/ast"
 
@@ -91,7 +93,10 @@ func (b *binder) fileSource(t *foreignTable, offset int32) (*logical.Endpoint, e
 }
 
 func (b *binder) fileEndpoint(properties map[string]string) *logical.Endpoint {
-	setDefault(properties, "time-zone", cmp.Or(b.script.Session.TimeZone, "UTC"))
+	// Formats know fewer names of zones than PostgreSQL, and read +05:30 with the opposite sign. Without a zone they reject local times.
+	if zone, err := time.LoadLocation(b.script.Session.TimeZone); err == nil {
+		setDefault(properties, "time-zone", zone.String())
+	}
 	return &logical.Endpoint{Connector: logical.Filesystem, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties}
 }
 
@@ -160,6 +165,9 @@ func (b *binder) inferColumns(t *foreignTable, offset int32) error {
 	from, err := b.sourceOf(t, offset)
 	if err != nil {
 		return err
+	}
+	if header, err := strconv.ParseBool(t.option("csv.header")); err == nil && !header {
+		return refusal.Unsupported(offset, "inferring columns without a header", "declare the columns with CREATE FOREIGN TABLE")
 	}
 	files := &planv1.Connector{Name: logical.Filesystem, Topics: from.Topics, Properties: from.Endpoint.Properties}
 	if t.Columns, err = b.request.Catalog.FileColumns(b.ctx, files); err != nil {

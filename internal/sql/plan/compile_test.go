@@ -88,6 +88,15 @@ func TestCompile_Settings(t *testing.T) {
 	}
 }
 
+func TestCompile_GivesFilesOnlyNamedZones(t *testing.T) {
+	for zone, want := range map[string]string{"Asia/Tokyo": "Asia/Tokyo", "UTC+3": "", "+05:30": ""} {
+		s := mustCompile(t, "SET TIME ZONE '"+zone+"'; SELECT day FROM read_csv('a')")
+		if got := s.Plan.Operators[0].GetSource().Connector.Properties["time-zone"]; got != want {
+			t.Errorf("in the zone %s, files have the time-zone %q, want %q", zone, got, want)
+		}
+	}
+}
+
 func TestCompile_Drop(t *testing.T) {
 	s := mustCompile(t, "DROP MATERIALIZED VIEW IF EXISTS second, nothing, public.second")
 	if want := []plan.Drop{{Schema: "public", Name: "second", Job: "revenue"}}; !slices.Equal(s.Drop, want) || s.Plan != nil || len(s.Warnings) != 1 {

@@ -46,6 +46,7 @@ SELECT 1 FROM ^generate_series(1, 2) -- generate_series
 SELECT 1 FROM ^current_date -- expression in FROM
 SELECT 1 FROM ^tumble(clicks, at, '1 min') -- date_bin
 SELECT 1 FROM ^read_csv('a') WITH ORDINALITY -- ORDINALITY
+SELECT 1 FROM ^read_csv('a', "csv.header" => false) -- CREATE FOREIGN TABLE
 SELECT 1 FROM ^read_csv() -- needs a path
 SELECT 1 FROM read_csv('a', ^'b') -- one path
 SELECT 1 FROM orders WHERE ^EXISTS (SELECT 1) -- subquer
