@@ -24,7 +24,8 @@ func HasExplicitCollation(e *planv1.Expr) bool {
 	return e.GetCall().GetFunction() == collateNumber || isString(kindOf(e)) && slices.ContainsFunc(arguments(e), HasExplicitCollation)
 }
 
-func commonCollation(all []*planv1.Expr) (*planv1.Collation, error) {
+// CommonCollation returns the collation of an operation on all the expressions, or nil for the default one.
+func CommonCollation(all []*planv1.Expr) (*planv1.Collation, error) {
 	var implicit, explicit []*planv1.Collation
 	for _, e := range all {
 		if HasExplicitCollation(e) {
@@ -49,7 +50,7 @@ func commonCollation(all []*planv1.Expr) (*planv1.Collation, error) {
 // unifyCollations returns the collation of a call, and overrides all others in its arguments. The call thus keeps its meaning if the
 // planner replaces an argument by a column.
 func unifyCollations(args []*planv1.Expr) (*planv1.Collation, error) {
-	common, err := commonCollation(args)
+	common, err := CommonCollation(args)
 	for i, arg := range args {
 		if own := arg.Type.GetCollation(); own != nil && own.Name != common.GetName() {
 			args[i] = newCall(collateNumber, withCollation(arg.Type, common), arg)

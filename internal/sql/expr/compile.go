@@ -72,8 +72,14 @@ func Check(s *value.Session, e *planv1.Expr) error {
 
 // IsStrictlyNull reports whether a call is NULL because an argument is the constant NULL.
 func IsStrictlyNull(e *planv1.Expr) bool {
-	f := functionOf(e)
-	return f != nil && f.traits&lenient == 0 && slices.ContainsFunc(arguments(e), func(arg *planv1.Expr) bool {
+	f, needed := functionOf(e), arguments(e)
+	if f == nil || f.traits&lenient != 0 {
+		return false
+	}
+	if f.traits&needsFirst != 0 {
+		needed = needed[:1]
+	}
+	return slices.ContainsFunc(needed, func(arg *planv1.Expr) bool {
 		v, ok := collatedConstant(arg)
 		return ok && v.IsNull()
 	})
@@ -157,12 +163,20 @@ func (c *call) onAll(f func(operands) (value.Value, error)) (Func, error) {
 	}, nil
 }
 
+// maxArgumentsSize limits the memory of a long list of arguments.
+const maxArgumentsSize = 2 * value.MaxSize
+
 // evaluate appends the values of all arguments.
 func (c *call) evaluate(dst, row value.Row) (value.Row, error) {
+	size := 0
 	for _, arg := range c.args {
 		v, err := arg(row)
 		if err != nil {
 			return nil, err
+		}
+		size += v.Size()
+		if size > maxArgumentsSize && len(dst) >= len(operands{}) {
+			return nil, value.ErrTooLarge
 		}
 		dst = append(dst, v)
 	}

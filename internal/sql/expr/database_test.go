@@ -115,6 +115,8 @@ func openDatabase(t *testing.T, server *postgrestest.Server, index int, settings
 	session, err := value.NewSession(settings)
 	require.NoError(t, err)
 	d := &database{generator: g, conn: connect(t, server, name), session: session}
+	known := d.ask(t, "SELECT collname FROM pg_collation WHERE collname IN ('default', 'und-x-icu') ORDER BY 1")[0]
+	g.collations = append(known.rows, "C", "C", "C")
 	script := fmt.Sprintf("SET TimeZone = '%s'; SET DateStyle = '%s'; CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy');", settings.TimeZone, settings.DateStyle)
 	for i := range d.tables {
 		script += d.fillTable(t, i)

@@ -65,6 +65,8 @@ func formatCall(e *planv1.Expr, args []string) string {
 		return fmt.Sprintf("%s COLLATE %q", args[0], cmp.Or(e.Type.GetCollation().GetName(), "default"))
 	case name == "in":
 		return args[0] + " IN (" + strings.Join(args[1:], ", ") + ")"
+	case name == "subscript":
+		return "(" + args[0] + ")[" + strings.Join(args[1:], "][") + "]"
 	case TakesArray(name):
 		return args[0] + " " + name + " ARRAY[" + strings.Join(args[1:], ", ") + "]"
 	case name == "case":

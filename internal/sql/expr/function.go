@@ -23,13 +23,14 @@ type function struct {
 type traits uint8
 
 const (
-	total     traits = 1 << iota // never fails, except by a limit of size
-	nullable                     // may be NULL although no argument is
-	lenient                      // may have a value although an argument is NULL
-	neverNull                    // is never NULL
-	equates                      // needs the equality of its arguments' type and collation
-	orders                       // needs their order
-	absent                       // is refused, and listed only so that calls resolve as in PostgreSQL
+	total      traits = 1 << iota // never fails, except by a limit of size
+	nullable                      // may be NULL although no argument is
+	lenient                       // may have a value although an argument is NULL
+	needsFirst                    // is lenient, but not about its first argument
+	neverNull                     // is never NULL
+	equates                       // needs the equality of its arguments' type and collation
+	orders                        // needs their order
+	absent                        // is refused, and listed only so that calls resolve as in PostgreSQL
 )
 
 // signature is one overload of a function.

@@ -68,14 +68,14 @@ func (g *generator) expression(kind planv1.Kind, depth int) string {
 	case kind == boolean && choice < 4:
 		e = "(" + g.condition(depth) + ")"
 	case choice < 8 && callables()[kind] != nil:
-		e = g.call(pick(g, pick(g, callables()[kind])), depth)
+		e = g.call(g.overload(kind), depth)
 	case choice%2 == 0:
 		e = g.cast(kind, depth)
 	default:
 		e = g.choice(kind, depth)
 	}
 	if kind >= text && kind <= char && g.oneIn(15) {
-		e = "(" + e + " COLLATE " + g.oneOf(`"C"|"C"|"C"|"default"|"und-x-icu"`) + ")"
+		e = "(" + e + " COLLATE " + strconv.Quote(pick(g, g.collations)) + ")"
 	}
 	g.parts = append(g.parts, e)
 	return e
@@ -176,6 +176,17 @@ func (g *generator) condition(depth int) string {
 		"X in (L)|X not in (L)|X in (C, C, C, X)|X not in (C, C, null)|X O any (A)|X O all (A)|X between X and X|X not between X and X|"+
 		"X between symmetric X and X|X not between symmetric X and X|(X, Y) O (X, Y)|(X, Y) is distinct from (X, Y)|(X, Y) in ((X, Y), (X, Y))"),
 		g.kind(), depth)
+}
+
+// firstVersions has the functions that PostgreSQL 13 lacks.
+var firstVersions = map[string]int{"date_bin": 14, "regexp_like": 15, "regexp_count": 15, "regexp_substr": 15}
+
+func (g *generator) overload(result planv1.Kind) expr.Overload {
+	for {
+		if o := pick(g, pick(g, callables()[result])); g.version >= firstVersions[o.Name] {
+			return o
+		}
+	}
 }
 
 func (g *generator) call(o expr.Overload, depth int) string {

@@ -117,7 +117,16 @@ func justify(hours, days bool) builder {
 }
 
 // makeInterval takes years, months, weeks, days, hours, minutes and seconds.
-func makeInterval(v operands) (value.Value, error) {
+func makeInterval(c *call) (Func, error) {
+	return c.onAll(func(v operands) (value.Value, error) {
+		if seconds := v[6].Float(); c.Version >= 17 && math.IsInf(seconds*1e6, 0) && !math.IsInf(seconds, 0) {
+			return null, errOverflow
+		}
+		return intervalOfParts(v)
+	})
+}
+
+func intervalOfParts(v operands) (value.Value, error) {
 	seconds, rounded := roundFloat(v[6].Float() * 1e6)
 	micros, added := value.AddInt(v[4].Int()*value.Hour+v[5].Int()*value.Minute, seconds)
 	months, days := 12*v[0].Int(), 7*v[2].Int()

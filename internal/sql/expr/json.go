@@ -99,14 +99,20 @@ func jsonMember(c *call) (Func, error) {
 	})
 }
 
+// jsonPath is also the subscript, which does not evaluate its path for a NULL.
 func jsonPath(c *call) (Func, error) {
+	path := call{args: c.args[1:]}
 	return func(row value.Row) (value.Value, error) {
-		values, err := c.evaluate(make(value.Row, 0, 8), row)
-		if err != nil || slices.ContainsFunc(values, value.Value.IsNull) {
+		v, err := c.args[0](row)
+		if err != nil || v.IsNull() && c.name == "subscript" {
 			return null, err
 		}
-		j := document(values[0])
-		for i := 1; i < len(values) && j != ""; i++ {
+		values, err := path.evaluate(make(value.Row, 0, 8), row)
+		if err != nil || v.IsNull() || slices.ContainsFunc(values, value.Value.IsNull) {
+			return null, err
+		}
+		j := document(v)
+		for i := 0; i < len(values) && j != ""; i++ {
 			j = step(j, values[i].Text())
 		}
 		return c.found(j)

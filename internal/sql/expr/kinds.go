@@ -147,6 +147,8 @@ func checkCast(from, to *planv1.Type, context Context) error {
 		needed = Assignment
 	case to.Kind == other, from.Kind == other && (!isString(to.Kind) || !castsAsPrinted(from)):
 		return unsupported(fmt.Sprintf("a cast from %s to %s", baseName(from), baseName(to)), passedOnHint)
+	case from.Kind == bytea && isInteger(to.Kind), isInteger(from.Kind) && to.Kind == bytea: // PostgreSQL 18 has these
+		return unsupported("a cast between bytea and an integer", "use to_hex, encode or decode")
 	case from.Kind == to.Kind:
 		needed = impossible
 	}
@@ -193,7 +195,7 @@ func CommonType(construct string, all []*planv1.Expr) (*planv1.Type, error) {
 	}
 	var err error
 	if isString(common.Kind) {
-		common.Collation, err = commonCollation(all)
+		common.Collation, err = CommonCollation(all)
 	}
 	return common, err
 }

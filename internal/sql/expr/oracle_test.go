@@ -33,6 +33,9 @@ func settings(provider, locale, zone, order string) *planv1.Session {
 // eachDatabase runs a test in several zones and locales. The server may lack all locales but the first.
 func eachDatabase(t *testing.T, test func(*testing.T, *database)) {
 	server := postgrestest.Start(t, "log_min_messages=fatal", "jit=off", "autovacuum=off")
+	if server.Version(t) < 14 {
+		t.Skip("the comparison needs PostgreSQL 14 or newer")
+	}
 	for i, s := range []*planv1.Session{
 		settings("c", "C", "Europe/Berlin", "DMY"),
 		settings("c", "C.UTF-8", "UTC", "MDY"),
@@ -63,7 +66,7 @@ const (
 	refusedEarly  = "refused when planned"
 	refusedLate   = "refused for a row"
 	otherError    = "another of several errors"
-	errorAvoided  = "error in a condition that does not decide"
+	errorAvoided  = "error in a part that cannot change the result"
 	wrappedAround = "overflow that PostgreSQL misses"
 )
 
@@ -129,9 +132,10 @@ func compareColumn(sql string, got *planv1.Type, name string, want answer) error
 		return nil
 	}
 	wanted := typeOf(min(value.KindOfOID(want.field.DataTypeOID), enum))
-	// PostgreSQL describes a column after it has removed dead branches, which may leave a modifier that a view would not have.
-	simplified := got.Modifier == nil && branching.MatchString(sql)
-	if want.field.TypeModifier >= 0 && !simplified {
+	// PostgreSQL describes a column after it has removed dead branches, which may change the modifier that a view would have.
+	if branching.MatchString(sql) && (got.Modifier == nil || !slices.ContainsFunc(want.rows, func(s string) bool { return s != nullText })) {
+		wanted.Modifier = got.Modifier
+	} else if want.field.TypeModifier >= 0 {
 		wanted.Modifier = &want.field.TypeModifier
 	}
 	if value.TypeName(got) != value.TypeName(wanted) || name != want.field.Name {
@@ -179,15 +183,20 @@ func (d *database) compareRefusal(t *testing.T, tr trial, err error, want answer
 		return bothRefuse, nil
 	case refused.Code == refusal.CodeUnsupported || refused.Code == "42P21" && branching.MatchString(tr.sql): // CASE x weakens COLLATE
 		return refusedEarly, nil
+	case missingOverload.MatchString(refused.Message):
+		return refusedEarly, nil
 	case d.wrapsAround(err):
 		return wrappedAround, nil
-	case refused.Code[:2] != "42" && d.partFails(t, tr, 0, refused.Code):
+	case refused.Code[:2] != "42" && d.partFails(t, tr, 0, refused.Code), refused.Code == value.CodeOutOfRange && junctions.MatchString(tr.sql):
 		return refusedEarly, nil // a constant that fails, and that PostgreSQL evaluates only if a row needs it
 	}
 	return "", fmt.Errorf("refused with %s %w, want %.40q %s", refused.Code, err, want.rows, want.message)
 }
 
-// compareFailure judges a row on which Holdfast or PostgreSQL fails.
+// missingOverload matches the calls that PostgreSQL also has for bytea, for a time with a zone, or with further arguments.
+var missingOverload = regexp.MustCompile(`(bytea.*|timezone\(\w+, time w.*|regexp_replace\(.*) does not exist or is not supported`)
+
+// compareFailure compares a row on which Holdfast or PostgreSQL fails.
 func (d *database) compareFailure(t *testing.T, tr trial, row int, err error, want answer) (string, error) {
 	code, theyFail := codeOf(err), row == len(want.rows)
 	switch {
@@ -200,7 +209,7 @@ func (d *database) compareFailure(t *testing.T, tr trial, row int, err error, wa
 		return wrappedAround, nil
 	case theyFail && err != nil && (d.partFails(t, tr, row, code) || d.hidesError(tr, row, want.code)):
 		return otherError, nil
-	case err == nil && junctions.MatchString(tr.sql) && d.hidesError(tr, row, want.code):
+	case err == nil && junctions.MatchString(tr.sql) && d.hidesError(tr, row, want.code), err == nil && d.foldsAway(tr):
 		return errorAvoided, nil
 	}
 	return "", fmt.Errorf("got the error %s %v, want %.60q %s %s for%s", code, fmt.Sprint(err), want.rows[row:min(row+1, len(want.rows))], want.code, want.message, d.inputs(tr, row))
@@ -212,6 +221,15 @@ var junctions = regexp.MustCompile(`(?i) (and|or|in|any|all) |row\(|\) ([=<>!]+|
 // wrapsAround reports whether an error is an overflow of time, for which older versions of PostgreSQL may return nonsense.
 func (d *database) wrapsAround(err error) bool {
 	return err != nil && d.version < 17 && (err.Error() == value.ErrIntervalRange.Error() || err.Error() == value.ErrTimestampRange.Error())
+}
+
+// foldsAway reports whether a constant lets Holdfast skip a part of the expression. PostgreSQL folds fewer constants.
+func (d *database) foldsAway(tr trial) bool {
+	return slices.ContainsFunc(tr.parts, func(part string) bool {
+		e, _, err := bind(d.session, part)
+		v, constant := expr.ConstantValue(e)
+		return err != nil || constant && (v.IsNull() || d.inputs(trial{sql: part}, 0) != "")
+	})
 }
 
 // partFails reports whether PostgreSQL has an error for a part of the expression.

@@ -45,8 +45,10 @@ func hasForeignRival(name string, kinds []planv1.Kind) bool {
 	switch name {
 	case "->", "->>", "#>", "#>>":
 		return kinds[0] == unknown
-	case "-", "*", "/", "@>", "<@", "?|":
+	case "-", "*", "/", "@>", "<@":
 		return slices.Max(kinds) == unknown
+	case "?|":
+		return slices.Equal(kinds, []planv1.Kind{unknown, unknown})
 	}
 	return false
 }

@@ -78,7 +78,8 @@ var extremes = map[planv1.Kind]string{
 // generator makes texts of values and expressions.
 type generator struct {
 	*rand.Rand
-	version int
+	version    int
+	collations []string
 	// parts has the parts of the current expression.
 	parts []string
 }
@@ -104,10 +105,18 @@ func (g *generator) chain(most int, choices string) string {
 	return g.several(1, most, "", func() string { return g.oneOf(choices) })
 }
 
+// reads reports whether the server's version has room for an extreme value.
+func (g *generator) reads(kind planv1.Kind, extreme string) bool {
+	if kind == numeric {
+		return g.version >= 14 || !strings.Contains(extreme, "Inf")
+	}
+	return g.version >= 15 || extreme != "2562047788 hours"
+}
+
 // sample returns a valid text of a type.
 func (g *generator) sample(kind planv1.Kind) string {
-	if g.oneIn(2) {
-		return g.oneOf(extremes[kind])
+	if extreme := g.oneOf(extremes[kind]); g.oneIn(2) && g.reads(kind, extreme) {
+		return extreme
 	}
 	const digits = "0|0|1|2|3|4|5|6|7|8|9|9"
 	switch kind {

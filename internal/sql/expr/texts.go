@@ -275,13 +275,15 @@ func splitPart(c *call) (Func, error) {
 	})
 }
 
-func chr(v value.Value) (value.Value, error) {
-	switch r := rune(v.Int()); {
-	case r < 0:
-		return null, value.Errorf(value.CodeInvalidParameter, "character number must be positive")
-	case r == 0 || !utf8.ValidRune(r):
-		return null, value.Errorf(value.CodeLimit, "requested character not valid for encoding: %d", r)
-	default:
+func chr(c *call) (Func, error) {
+	return c.on(0, func(v value.Value) (value.Value, error) {
+		r := rune(v.Int())
+		switch {
+		case r < 0 && c.Version >= 15:
+			return null, value.Errorf(value.CodeInvalidParameter, "character number must be positive")
+		case r == 0 || !utf8.ValidRune(r):
+			return null, value.Errorf(value.CodeLimit, "requested character not valid for encoding: %d", r)
+		}
 		return value.Text(string(r)), nil
-	}
+	})
 }

@@ -69,10 +69,12 @@ type intervalReader struct {
 	seen           int // a set of units
 	amounts, signs int
 	overflow       bool
+	// truncates is set for PostgreSQL before 15, which does not round the fraction of a year.
+	truncates bool
 }
 
 func parseInterval(s *Session, t *planv1.Type, text string) (Value, error) {
-	r := intervalReader{cursor: cursor{trim(text)}}
+	r := intervalReader{cursor: cursor{trim(text)}, truncates: s.Version < 15}
 	if special, ok := parseSpecial(r.rest); ok && s.InfiniteIntervals() && len(r.rest) >= len("infinity") {
 		return InfiniteInterval(special.Sign()), nil
 	}
@@ -211,6 +213,8 @@ func (r *intervalReader) add(unit string, whole int64, fraction float64) bool {
 	r.accumulate(&r.sum.Days, whole, length.Days)
 	r.accumulate(&r.sum.Micros, whole, length.Micros)
 	switch {
+	case length.Months > 1 && r.truncates:
+		r.sum.Months += int64(fraction * 12 * float64(length.Months/12))
 	case length.Months > 1:
 		r.sum.Months += int64(math.RoundToEven(fraction * float64(length.Months/12) * 12))
 	case length.Micros == 0:

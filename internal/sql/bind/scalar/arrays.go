@@ -109,6 +109,9 @@ func (b *Binder) compareEach(name, junction string, left *planv1.Expr, a array) 
 	if left, err = b.fold(model.GetCall().Arguments[0], left); err != nil {
 		return nil, err
 	}
+	if left, err = collateLike(left, elements); err != nil {
+		return nil, err
+	}
 	isSet := name == "=" && junction == "or" || name == "<>" && junction == "and"
 	if isSet && len(elements) > 1 && !slices.ContainsFunc(elements, func(e *planv1.Expr) bool { return e.GetConstant() == nil }) {
 		return b.inSet(left, elements, name == "<>")
@@ -117,6 +120,18 @@ func (b *Binder) compareEach(name, junction string, left *planv1.Expr, a array) 
 		return nil, err
 	}
 	return combine(b, junction, elements, func(e *planv1.Expr) (*planv1.Expr, error) { return b.apply(name, left, e) })
+}
+
+// collateLike gives the left side the collation of the whole array, so that it counts for each element.
+func collateLike(left *planv1.Expr, elements []*planv1.Expr) (*planv1.Expr, error) {
+	if !slices.ContainsFunc(elements, func(e *planv1.Expr) bool { return e.Type.Collation != nil || expr.HasExplicitCollation(e) }) {
+		return left, nil
+	}
+	collation, err := expr.CommonCollation(append([]*planv1.Expr{left}, elements...))
+	if err != nil || kindOf(left) == planv1.Kind_KIND_JSONB {
+		return left, err
+	}
+	return expr.Collate(left, collation)
 }
 
 func (b *Binder) inSet(left *planv1.Expr, constants []*planv1.Expr, negated bool) (*planv1.Expr, error) {
@@ -183,7 +198,7 @@ func (b *Binder) subscript(n *ast.A_Indirection) (*planv1.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.apply("#>", append([]*planv1.Expr{container}, path...)...)
+	return b.apply("subscript", append([]*planv1.Expr{container}, path...)...)
 }
 
 // matchedGroup binds (regexp_match(...))[index] as a call whose last argument is the index.

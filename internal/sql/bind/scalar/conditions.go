@@ -150,6 +150,9 @@ func (b *Binder) caseTest(n *ast.CaseExpr) (func(*ast.Node) (*planv1.Expr, error
 		if err != nil {
 			return nil, err
 		}
+		if _, err := expr.CommonCollation([]*planv1.Expr{expr.Column(0, operand.Type), other}); err != nil { // its COLLATE overrides nothing
+			return nil, err
+		}
 		return b.apply("=", operand, other)
 	}, checkRepeated(operand, len(n.Args))
 }
