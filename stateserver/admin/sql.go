@@ -10,10 +10,12 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -82,22 +84,42 @@ func (p Planned) Submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*hold
 	return p.jobs.submit(ctx, r)
 }
 
-// Abandon ends a job, deletes its state, and discards its waiting output for tables and for the terminal.
+// Abandon ends a job. It deletes the state of all its runs, and discards their waiting output for tables and for the terminal.
 func (p Planned) Abandon(ctx context.Context, job *holdfastv1.JobSummary) error {
 	if _, err := p.jobs.Cancel(ctx, &holdfastv1.CancelRequest{Job: job.GetName(), Purge: true}); err != nil && !coordinator.Ended(job.GetStatus()) {
 		return err
 	}
-	d, err := p.Describe(ctx, job.GetName())
-	for _, k := range d.GetSinks() {
-		id := d.Summary.JobId
-		if spec, gone := p.jobs.sinkSpec(ctx, id, k.Id); gone != nil || spec.SqlGate == nil || k.Newest == 0 {
-			continue
+	var commands []*internalv1.Command
+	p.jobs.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, j := range view.JobRecords() {
+			if j.Spec.Name == job.GetName() && coordinator.Ended(j.Status) {
+				commands = append(commands, p.cleanUp(view, j)...)
+			}
 		}
-		if _, err := p.jobs.DiscardOutput(ctx, &holdfastv1.DiscardOutputRequest{Job: id, SinkId: k.Id, Checkpoint: k.Newest}); err != nil {
-			p.jobs.s.log.Debug("the output of an abandoned job is not discarded; it may just have been published", "sink", k.Id, "err", err)
+	})
+	for _, c := range commands {
+		if _, e := p.jobs.decide(ctx, c); e != nil { // the output may just have been published, or the run forgotten
+			p.jobs.s.log.Debug("a run of an abandoned job is not cleaned up", "job", job.GetName(), "err", e.Message)
 		}
 	}
-	return err
+	return ctx.Err()
+}
+
+// cleanUp returns the commands that drop what is left of an ended run.
+func (p Planned) cleanUp(view *coordinator.View, j *internalv1.Job) (commands []*internalv1.Command) {
+	for _, k := range view.Describe(j.JobId).GetSinks() {
+		if view.SinkSpecOf(j.JobId, k.Id).GetSqlGate() == nil || k.Newest == 0 {
+			continue
+		}
+		commands = append(commands, &internalv1.Command{Command: &internalv1.Command_DiscardOutput{DiscardOutput: &internalv1.DiscardOutput{
+			JobId: j.JobId, SinkId: k.Id, Checkpoint: k.Newest, RequestId: link.RandomID(), TimeMs: p.jobs.s.node.Now().UnixMilli(),
+		}}})
+	}
+	if j.StateKept {
+		drop := &internalv1.DropKeptState{JobId: j.JobId, RequestId: link.RandomID()}
+		commands = append(commands, &internalv1.Command{Command: &internalv1.Command_DropKeptState{DropKeptState: drop}})
+	}
+	return commands
 }
 
 // SnapshotOperators returns the operators of a savepoint, if the caller may read it.
