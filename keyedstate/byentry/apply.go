@@ -161,6 +161,9 @@ func (t *translation) section(sec *keyedstate.Section) error {
 		return err
 	}
 	out := keyedstate.Section{StateID: sec.StateID, KeyGroup: sec.KeyGroup}
+	// The rows repeat the entries of the operands, and their keys.
+	out.Keys = make([]byte, 0, len(sec.Keys)+len(sec.Values))
+	out.Values = make([]byte, 0, len(sec.Values))
 	var changed []place
 	err = eachOp(sec, func(op byte, key, operand []byte) error {
 		p := place{state, sec.KeyGroup, string(key)}

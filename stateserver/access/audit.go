@@ -60,6 +60,9 @@ func (a *auditLog) write(c *caller, name string, request, response any, err erro
 	}
 	id := c.identity()
 	job, _ := jobOf(request)
+	if script, ok := response.(*holdfastv1.SubmitSqlResponse); ok {
+		job = script.GetName()
+	}
 	job, _ = c.guard.nameOf(failure.Cut(job, failure.MaxShownBytes))
 	attrs := []slog.Attr{
 		slog.String("user", id.Name), slog.Any("groups", append([]string{}, id.Groups...)), slog.String("source", id.Source), slog.String("remote", c.credentials.Address),

@@ -25,7 +25,7 @@ func (t *task) Maps(operator int, name string) (relational.Maps, error) {
 	if err != nil {
 		return nil, err
 	}
-	table.SetRules(workingcopy.Rules{State: statevalue.State{Kind: statevalue.Map, Type: statevalue.Other}, Op: statevalue.OpMapPut})
+	table.SetRules(workingcopy.Rules{State: statevalue.State{Kind: statevalue.Map, Type: statevalue.Other}, Op: statevalue.OpMapPut, CountsCells: true})
 	return &mapState{newFetcher(t.rt, table)}, nil
 }
 

@@ -18,6 +18,8 @@ type Rules struct {
 	Op statevalue.Op
 	// Blind is set if the table does not prefetch keys until the program first reads one.
 	Blind bool
+	// CountsCells charges the memory that the entries of a map take besides their bytes. It matters for large maps of small entries.
+	CountsCells bool
 }
 
 // SetRules sets the table's rules. Call SetRules before the table has entries.
@@ -55,6 +57,9 @@ type detail struct {
 
 // detailOverhead is the memory that a detail uses in addition to its data.
 const detailOverhead = 144
+
+// cellOverhead is the memory of a cell in a chunk that is half full.
+const cellOverhead = 96
 
 // Tag returns the number that SetTag has attached to the entry, or 0.
 func (e Entry) Tag() uint64 { return e.detail().tag }
@@ -127,6 +132,9 @@ func (e Entry) settle() {
 	counted := detailOverhead + cap(d.value) + d.pending.size() + d.size
 	if e.aside != 0 {
 		counted += e.table.asides.at(e.aside).change.size()
+	}
+	if e.table.rules.CountsCells {
+		counted += cellOverhead * (d.cells.len() + d.pending.cells.len())
 	}
 	s.bytes += counted - d.counted
 	d.counted = counted

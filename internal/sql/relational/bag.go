@@ -10,7 +10,10 @@ import (
 // pieceBytes is the size above which a row is stored in pieces, because the nodes limit the size of a field.
 const pieceBytes = 60 << 10
 
-// bag stores counted rows under keys and fields.
+// inField stands in place of the number of pieces if the row is the end of its field.
+const inField = -1
+
+// bag stores counted rows under keys and fields. The data of a field is the count, the partners, the number of pieces, and the row.
 type bag struct {
 	Maps
 	pieces Maps
@@ -49,6 +52,9 @@ func (b *bag) decode(key, field, data []byte) (entry, error) {
 	e := entry{field: field, count: d.int(), partners: d.int()}
 	pieces := d.int()
 	e.row = slices.Clip(d.rest)
+	if pieces == inField {
+		e.row = slices.Clip(field[len(prefixOf(field)) : len(field)-1])
+	}
 	for i := range int(pieces) {
 		piece, err := b.pieces.Get(key, pieceField(field, i))
 		if piece == nil {
@@ -84,8 +90,12 @@ func (b *bag) replace(key []byte, old, e entry) {
 	b.replacePieces(key, old, e.row)
 	b.buffer = binary.AppendVarint(b.buffer[:0], e.count)
 	b.buffer = binary.AppendVarint(b.buffer, e.partners)
-	b.buffer = binary.AppendVarint(b.buffer, int64(piecesOf(e.row)))
-	if piecesOf(e.row) == 0 {
+	pieces := piecesOf(e.row)
+	if hasRow(old.field, e.row) {
+		pieces = inField
+	}
+	b.buffer = binary.AppendVarint(b.buffer, int64(pieces))
+	if pieces == 0 {
 		b.buffer = append(b.buffer, e.row...)
 	}
 	b.Put(key, old.field, b.buffer)

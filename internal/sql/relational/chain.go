@@ -40,6 +40,7 @@ type Chain struct {
 	bytes   slab[byte]
 	decoded value.Row
 	encoded []byte
+	sortKey []byte
 }
 
 // NewChain creates the operator `head`, and the later ones that the host has in the same chain.
@@ -199,20 +200,19 @@ func (c *Chain) encode(row value.Row) []byte {
 	return c.bytes.clone(c.encoded)
 }
 
-// hashed returns the entry of a row whose field is its hash.
-func (c *Chain) hashed(row value.Row, weight int64) entry {
+// entryOf returns the entry of a row whose field begins with the given prefix, which may be empty.
+func (c *Chain) entryOf(prefix []byte, row value.Row, weight int64) entry {
 	encoded := c.encode(row)
-	return entry{field: appendHash(c.bytes.take(hashBytes)[:0], encoded), row: encoded, count: weight}
+	c.encoded = rowField(append(c.encoded[:0], prefix...), encoded)
+	return entry{field: c.bytes.clone(c.encoded), row: encoded, count: weight}
 }
 
 // sorted returns the entry of a row whose field sorts in the given order.
 func (c *Chain) sorted(order []*planv1.SortKey, row value.Row, weight int64) (_ entry, err error) {
-	encoded := c.encode(row)
-	if c.encoded, err = appendSortKey(c.encoded[:0], order, row); err != nil {
+	if c.sortKey, err = appendSortKey(c.sortKey[:0], order, row); err != nil {
 		return entry{}, err
 	}
-	c.encoded = sortedField(c.encoded, encoded)
-	return entry{field: c.bytes.clone(c.encoded), row: encoded, count: weight}, nil
+	return c.entryOf(c.sortKey[:min(len(c.sortKey), maxSortBytes)], row, weight), nil
 }
 
 func (c *Chain) compileAll(all []*planv1.Expr) (functions []expr.Func, _ error) {

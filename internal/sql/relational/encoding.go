@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
 
@@ -10,8 +11,10 @@ import (
 
 const (
 	hashBytes = 16
-	// maxKeyBytes is the length above which a key is replaced by its hash.
-	maxKeyBytes = 256
+	// maxKeyBytes is the length at which a key is cut off, and gets its hash instead of its end.
+	maxKeyBytes = 128
+	// maxInlineBytes is the length up to which a field has its row, and not the row's hash. Rows compress, and hashes do not.
+	maxInlineBytes = 64
 	// maxSortBytes is the length at which a sort key is cut off in a field. The nodes keep only short fields in order.
 	maxSortBytes = 512
 )
@@ -25,20 +28,38 @@ func appendHash(dst, data []byte) []byte {
 	return append(dst, sum[:hashBytes]...)
 }
 
-// shortKey turns the concatenated keys of some values into a key for state, in place.
+// shortKey turns the concatenated keys of some values into a key for state, in place. No key is the start of another.
 func shortKey(key []byte) []byte {
 	switch {
 	case len(key) == 0:
 		return append(key, onlyKey...)
 	case len(key) > maxKeyBytes:
-		return appendHash(key[:0], key)
+		return appendHash(key[:maxKeyBytes], key)
 	}
 	return key
 }
 
-// sortedField appends the hash of an encoded row to the start of the row's sort key.
-func sortedField(sortKey, row []byte) []byte {
-	return appendHash(sortKey[:min(len(sortKey), maxSortBytes)], row)
+// rowField appends what identifies an encoded row to the start of its field. The last byte is the row's length, or stands for a hash.
+func rowField(prefix, row []byte) []byte {
+	if len(row) > maxInlineBytes {
+		return append(appendHash(prefix, row), maxInlineBytes+1)
+	}
+	return append(append(prefix, row...), byte(len(row)))
+}
+
+// prefixOf returns the prefix of a field from rowField.
+func prefixOf(field []byte) []byte {
+	last := len(field) - 1
+	if field[last] > maxInlineBytes {
+		return field[:last-hashBytes]
+	}
+	return field[:last-int(field[last])]
+}
+
+// hasRow reports whether a field ends as rowField would end it for a short row.
+func hasRow(field, row []byte) bool {
+	last := len(field) - 1
+	return len(row) <= maxInlineBytes && int(field[last]) == len(row) && bytes.HasSuffix(field[:last], row)
 }
 
 // columnsKey returns the key of some columns of a row, and reuses the memory of `room`.

@@ -34,7 +34,7 @@ func (j *join) process(side int, deltas []delta) error {
 	j.own = j.own[:0]
 	j.opposite = j.opposite[:0]
 	for _, d := range deltas {
-		e := j.chain.hashed(d.row, d.weight)
+		e := j.chain.entryOf(nil, d.row, d.weight)
 		j.entries = append(j.entries, e)
 		if d.key != nil {
 			j.own = append(j.own, Ref{d.key, e.field})

@@ -40,7 +40,7 @@ func (l *lookup) process(side int, deltas []delta) error {
 	entries := make([]entry, len(deltas))
 	l.expected = l.expected[:0]
 	for i, d := range deltas {
-		entries[i] = l.chain.hashed(d.row, d.weight)
+		entries[i] = l.chain.entryOf(nil, d.row, d.weight)
 		l.expected = append(l.expected, Ref{d.key, entries[i].field})
 	}
 	if side == left {

@@ -67,20 +67,19 @@ func (r *result) entryOf(d delta) (entry, error) {
 	row := d.row[:len(r.GetColumns())]
 	switch {
 	case r.numbered:
-		return r.chain.hashed(row, d.weight), nil
+		return r.chain.entryOf(nil, row, d.weight), nil
 	case !r.keyed:
 		return r.chain.sorted(r.GetOrder(), d.row, d.weight)
 	}
-	encoded := r.chain.encode(row)
-	r.scratch = appendHash(columnsKey(r.scratch, r.GetColumns(), r.GetKey(), row), encoded)
-	return entry{field: r.chain.bytes.clone(r.scratch), row: encoded, count: d.weight}, nil
+	r.scratch = columnsKey(r.scratch, r.GetColumns(), r.GetKey(), row)
+	return r.chain.entryOf(r.scratch, row, d.weight), nil
 }
 
 // countKeys counts the rows of each key.
 func (r *result) countKeys(entries []entry) error {
 	expected := make([]Ref, len(entries))
 	for i, e := range entries {
-		expected[i] = Ref{r.pending.key, e.field[:len(e.field)-hashBytes]}
+		expected[i] = Ref{r.pending.key, prefixOf(e.field)}
 	}
 	r.copies.Expect(expected)
 	var duplicates int64
@@ -195,7 +194,7 @@ func (r *result) releaseNumbered(e sortedEntry) error {
 	op, copies, err := r.gate.output.copiesOf(e.count)
 	first := min(after, after-e.count)
 	for i := first; i < first+copies && err == nil; i++ {
-		r.scratch = binary.AppendUvarint(append(r.scratch[:0], e.field...), uint64(i))
+		r.scratch = binary.AppendUvarint(appendHash(r.scratch[:0], e.field), uint64(i))
 		err = r.gate.output.write(r.index, op, row, r.scratch)
 	}
 	return err

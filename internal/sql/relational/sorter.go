@@ -14,7 +14,7 @@ type sortedEntry struct {
 	sortKey []byte
 }
 
-// sorter puts entries with fields from sortedField into their full order. Only those whose sort keys were cut off need any work.
+// sorter puts entries from Chain.sorted into their full order. Only those whose sort keys were cut off need any work.
 type sorter struct {
 	order []*planv1.SortKey
 	visit func(sortedEntry) (bool, error)
@@ -33,8 +33,8 @@ func scanSorted(scan func([]byte, visitor) error, key []byte, order []*planv1.So
 }
 
 func (s *sorter) add(e entry) (bool, error) {
-	prefix := e.field[:len(e.field)-hashBytes]
-	if len(s.run) > 0 && !bytes.HasPrefix(s.run[0].field, prefix) {
+	prefix := prefixOf(e.field)
+	if len(s.run) > 0 && !bytes.Equal(prefixOf(s.run[0].field), prefix) {
 		if more, err := s.flush(); !more || err != nil {
 			return false, err
 		}

@@ -41,10 +41,10 @@ func unpackChange(row value.Row) change {
 	return change{op: tuple.Op(row[n].Int()), row: row[:n:n], oldField: row[n+1].Text(), unchanged: []byte(row[n+2].Text())}
 }
 
-// tableField returns the field of a row: its primary key, or in a bag its hash.
+// tableField returns the field of a row: its primary key, or in a bag the row itself.
 func tableField(c *Chain, relation *planv1.Relation, row value.Row) []byte {
 	if len(relation.GetKey()) == 0 {
-		return c.hashed(row, 0).field
+		return c.entryOf(nil, row, 0).field
 	}
 	c.encoded = columnsKey(c.encoded, relation.GetColumns(), relation.GetKey(), row)
 	return c.bytes.clone(c.encoded)

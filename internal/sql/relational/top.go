@@ -81,7 +81,7 @@ func (t *top) add(key []byte, e entry) (err error) {
 		t.changed = append(t.changed, before)
 		t.size += groupOverhead + before.size
 	}
-	if t.spec.GetAppends() && before.worst != nil && bytes.Compare(e.field[:len(e.field)-hashBytes], before.worst) > 0 {
+	if t.spec.GetAppends() && before.worst != nil && bytes.Compare(prefixOf(e.field), before.worst) > 0 {
 		return nil
 	}
 	_, err = t.stored.add(key, e)
@@ -105,7 +105,7 @@ func (t *top) rank(key []byte) (*ranking, error) {
 		position += e.count
 		last = e.sortKey
 		if t.nextRank(rank, position, false) > t.limit {
-			r.worst = e.field[:len(e.field)-hashBytes]
+			r.worst = prefixOf(e.field)
 		}
 		return true, err
 	})
