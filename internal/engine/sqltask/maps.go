@@ -33,10 +33,11 @@ func (s *mapState) Put(key, field, data []byte) {
 }
 
 // cell is a field of a map with its data.
-type cell struct{ field, data []byte }
+type cell = statevalue.Entry
 
-// scanCells is how many cells a scan copies from the working copy at a time.
-const scanCells = 16
+// A scan copies scanCells cells from the working copy at a time. Of the first page of a divided map it keeps startCells, so that the
+// next minimum or top of a large group needs no page.
+const scanCells, startCells = 8, 1024
 
 // Scan implements relational.Maps. It holds no entry while it visits, because a visit may evict the map, which is then divided.
 func (s *mapState) Scan(key []byte, visit func(field, data []byte) (bool, error)) error {
@@ -47,28 +48,36 @@ func (s *mapState) Scan(key []byte, visit func(field, data []byte) (bool, error)
 		if err != nil {
 			return err
 		}
-		var cells []cell
-		if e.Divided() {
+		cells := knownCells(room[:0], e, last)
+		done = !e.Divided() && len(cells) < scanCells
+		if e.Divided() && len(cells) == 0 {
 			if cells, page, err = s.readPage(e, last, page); err != nil {
 				return err
 			}
 			done = page == nil
-		} else {
-			cells = room[:0]
-			at := seekAfter(e, last)
-			for ; at.Valid() && len(cells) < scanCells; at = at.Next() {
-				cells = append(cells, cell{at.Key(), at.Value()})
-			}
-			done = !at.Valid()
 		}
 		for _, c := range cells {
-			if more, err := visit(c.field, c.data); !more || err != nil {
+			if more, err := visit(c.Key, c.Value); !more || err != nil {
 				return err
 			}
-			last = c.field
+			last = c.Key
 		}
 	}
 	return nil
+}
+
+// knownCells fills `cells` with those after `last`, as far as the working copy is known to have them all.
+func knownCells(cells []cell, e workingcopy.Entry, last []byte) []cell {
+	divided := e.Divided()
+	for at := seekAfter(e, last); at.Valid() && len(cells) < cap(cells); at = at.Next() {
+		if divided && bytes.Compare(at.Key(), e.KnownThrough()) > 0 {
+			break
+		}
+		if !at.Absent() {
+			cells = append(cells, cell{Key: at.Key(), Value: at.Value()})
+		}
+	}
+	return cells
 }
 
 func seekAfter(e workingcopy.Entry, last []byte) workingcopy.Cursor {
@@ -92,12 +101,11 @@ func (s *mapState) readPage(e workingcopy.Entry, last, page []byte) (cells []cel
 	if cells, err = mergePage(stored, seekAfter(e, last), last, next == nil); err != nil {
 		return nil, nil, err
 	}
-	if last == nil && next == nil {
-		whole := make([]statevalue.Entry, len(cells))
-		for i, c := range cells {
-			whole[i] = statevalue.Entry{Key: c.field, Value: c.data}
-		}
-		e.MapWhole(whole)
+	switch {
+	case last == nil && next == nil:
+		e.MapWhole(cells)
+	case bytes.Compare(last, e.KnownThrough()) <= 0:
+		e.LearnNext(cells[:min(len(cells), startCells)])
 	}
 	return cells, next, nil
 }
@@ -106,7 +114,7 @@ func (s *mapState) readPage(e workingcopy.Entry, last, page []byte) (cells []cel
 func mergePage(page []byte, local workingcopy.Cursor, last []byte, final bool) (cells []cell, _ error) {
 	takeLocal := func() {
 		if !local.Absent() {
-			cells = append(cells, cell{local.Key(), local.Value()})
+			cells = append(cells, cell{Key: local.Key(), Value: local.Value()})
 		}
 		last = local.Key()
 		local = local.Next()
@@ -121,7 +129,7 @@ func mergePage(page []byte, local workingcopy.Cursor, last []byte, final bool) (
 			takeLocal()
 		}
 		if bytes.Compare(stored.Key, last) > 0 {
-			cells = append(cells, cell{stored.Key, stored.Value})
+			cells = append(cells, stored)
 		}
 	}
 	for final && local.Valid() {

@@ -191,3 +191,17 @@ func (e Entry) Cells() map[string][]byte {
 	}
 	return out
 }
+
+// KnownThrough returns the key up to which a divided map has all its cells here, or nil.
+func (e Entry) KnownThrough() []byte { return e.detail().value }
+
+// LearnNext adds the entries of a divided map without a TTL that follow those up to KnownThrough. They must include this process's
+// changes.
+func (e Entry) LearnNext(entries []statevalue.Entry) {
+	d := e.detail()
+	for _, en := range entries {
+		e.setCell(newCell(string(en.Key), en.Value, 0))
+		d.value = append(d.value[:0], en.Key...)
+	}
+	e.settle()
+}

@@ -46,6 +46,7 @@ type detail struct {
 	cells *cells
 	size  int
 	tag   uint64
+	// `value` is the value of a known entry that is no map. For a divided map, see KnownThrough.
 	value []byte
 	// `pending` holds the changes of the entry's generation that are not in a frame yet.
 	pending change

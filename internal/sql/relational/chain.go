@@ -16,7 +16,7 @@ const DefaultMaxPairs = 20_000_000
 
 // Options are the settings of a job that are not part of its plan.
 type Options struct {
-	// MaxPairs limits the pairs that a subtask of a join may form for one result, if they far outnumber its input.
+	// MaxPairs limits the pairs that a subtask of a join may add to its result, if they far outnumber its input.
 	MaxPairs int64
 	// Skip leaves out the rows that fail. Their errors are still added up, so that a later version can do without Skip.
 	Skip bool

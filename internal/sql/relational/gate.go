@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"errors"
 	"math"
 	"math/rand/v2"
 )
@@ -108,6 +109,14 @@ func (d direct) process(side int, deltas []delta) error {
 		}
 	}
 	return nil
+}
+
+// countError fails, because a direct gate cannot wait for a retraction.
+func (d direct) countError(_ int, text string, weight int64) error {
+	if weight < 0 || d.node.chain.options.Skip {
+		return nil
+	}
+	return &RowError{d.node.index, errors.New(text)}
 }
 
 func (d direct) step(uint64) error {

@@ -105,3 +105,15 @@ func TestGate_AChangelogHasWeights(t *testing.T) {
 		j.expectRecords("", `={"k":0,"n":null,"_holdfast_weight":-1}`, `={"k":1,"n":null,"_holdfast_weight":1}`)
 	})
 }
+
+func TestGate_ThatIsDirectLosesNoError(t *testing.T) {
+	run(t, "INSERT INTO appended SELECT 1 / k FROM (SELECT DISTINCT k FROM events) x", func(j *testJob) {
+		err := j.Feed(j.source("events"), nil, []byte(`{"k":0}`))
+		if err == nil {
+			_, err = j.Checkpoint()
+		}
+		if !errors.As(err, new(*relational.RowError)) {
+			t.Fatalf("got %v, want the failure of a row", err)
+		}
+	})
+}

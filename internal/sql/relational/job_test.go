@@ -27,6 +27,7 @@ CREATE FOREIGN TABLE b (id int PRIMARY KEY, k int, n numeric, s text) SERVER bus
 CREATE FOREIGN TABLE events (k int, n numeric, user_name text OPTIONS (field 'user.name')) SERVER bus OPTIONS (topic 'events');
 CREATE FOREIGN TABLE changes (id int PRIMARY KEY, k int, s text) SERVER bus OPTIONS (topic 'changes', format 'debezium-json');
 CREATE FOREIGN TABLE keyed (k int PRIMARY KEY, n numeric) SERVER bus OPTIONS (topic 'keyed');
+CREATE FOREIGN TABLE appended (k int) SERVER bus OPTIONS (topic 'appended');
 CREATE FOREIGN TABLE log (k int, n numeric) SERVER bus OPTIONS (topic 'log', changelog 'true');
 `
 

@@ -22,12 +22,7 @@ func newJoin(n *node) (j *join, err error) {
 	return j, err
 }
 
-func (j *join) step(checkpoint uint64) error {
-	if j.hold(checkpoint, anySide) == "" {
-		j.startCount()
-	}
-	return nil
-}
+func (j *join) step(uint64) error { return nil }
 
 func (j *join) process(side int, deltas []delta) error {
 	j.entries = j.entries[:0]

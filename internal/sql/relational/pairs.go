@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
@@ -18,7 +19,7 @@ type pairs struct {
 	condition expr.Func
 	// `final` is set if no pair is ever retracted.
 	final bool
-	// `formed` counts the pairs since the last step without a hold, at which the operator had taken inBefore rows.
+	// `formed` is the number of pairs by which the result has grown since the operator had taken inBefore rows.
 	formed   int64
 	inBefore uint64
 }
@@ -55,7 +56,7 @@ func (p *pairs) emitUnmatched(side int, row value.Row, weight int64) error {
 
 // emitPair emits a row together with a stored row of the other side, and reports whether they match.
 func (p *pairs) emitPair(side int, d delta, other entry) (bool, error) {
-	if err := p.count(other); err != nil {
+	if err := p.chain.pace(len(other.row)); err != nil {
 		return false, err
 	}
 	joined, rest := p.padded(side, d.row)
@@ -75,19 +76,23 @@ func (p *pairs) emitPair(side int, d delta, other entry) (bool, error) {
 			return false, nil
 		}
 	}
+	if err := p.count(weight); err != nil {
+		return false, err
+	}
 	return true, p.emit(joined, weight)
 }
 
 // maxPairsPerRow is the ratio of pairs to input up to which a join may have any size.
 const maxPairsPerRow = 100
 
-func (p *pairs) count(other entry) error {
-	p.formed++
+// count stops a join that explodes. An update retracts as many pairs as it adds, so it does not count.
+func (p *pairs) count(weight int64) error {
+	p.formed += int64(cmp.Compare(weight, 0))
 	if taken := int64(p.in - p.inBefore); p.formed > p.chain.options.MaxPairs && p.formed > maxPairsPerRow*taken {
 		return fmt.Errorf(`%w: %s has formed more than %d pairs for only %d rows. Check its condition, or SET "sql.max-pairs" higher`,
 			ErrTooLarge, p.spec.GetUid(), p.chain.options.MaxPairs, taken)
 	}
-	return p.chain.pace(len(other.row))
+	return nil
 }
 
 // startCount starts to count pairs again.

@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -15,15 +16,16 @@ type pending struct {
 	chain  *Chain
 	key    []byte
 	stored *bag
-	// mayBeStored is set unless the state is known to be empty.
-	mayBeStored bool
-	entries     []entry
-	size        int
+	// `highest` is a field after which the state has none. It is nil if the state is empty, and is valid once `inspected` is set.
+	highest   []byte
+	inspected bool
+	entries   []entry
+	size      int
 }
 
 func newPending(n *node, key []byte) (*pending, error) {
 	stored, err := n.bag(pendingState)
-	p := &pending{chain: n.chain, key: key, stored: stored, mayBeStored: true}
+	p := &pending{chain: n.chain, key: key, stored: stored}
 	n.chain.track(&p.size)
 	return p, err
 }
@@ -55,25 +57,47 @@ func (p *pending) take() []entry {
 	return slices.DeleteFunc(sums, func(e entry) bool { return e.count == 0 })
 }
 
+// inspect finds out whether an earlier attempt has left rows.
+func (p *pending) inspect() error {
+	if p.inspected {
+		return nil
+	}
+	p.inspected = true
+	return p.stored.Scan(p.key, func(_, _ []byte) (bool, error) {
+		p.highest = bytes.Repeat([]byte{math.MaxUint8}, 2*maxSortBytes)
+		return false, nil
+	})
+}
+
 // store moves the buffer into the state.
 func (p *pending) store() error {
+	if err := p.inspect(); err != nil {
+		return err
+	}
 	for entries := range slices.Chunk(p.take(), batchRows) {
-		p.mayBeStored = true
 		expected := make([]Ref, len(entries))
 		for i, e := range entries {
 			expected[i] = Ref{p.key, e.field}
 		}
 		p.stored.Expect(expected)
 		for _, e := range entries {
-			if _, err := p.stored.sum(p.key, e); err != nil {
-				return err
-			}
-			if err := p.chain.pace(len(e.row)); err != nil {
+			if err := p.storeEntry(e); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// storeEntry reads nothing while fields rise, as they do in the first reading of a table.
+func (p *pending) storeEntry(e entry) error {
+	if bytes.Compare(e.field, p.highest) > 0 {
+		p.highest = e.field
+		p.stored.replace(p.key, entry{field: e.field}, e)
+	} else if _, err := p.stored.sum(p.key, e); err != nil {
+		return err
+	}
+	return p.chain.pace(len(e.row))
 }
 
 // drain removes all rows, and passes them on in sorted batches.
@@ -99,7 +123,10 @@ func (p *pending) drain(order []*planv1.SortKey, use func([]sortedEntry) error) 
 
 // scan visits and removes all entries.
 func (p *pending) scan(key []byte, visit visitor) error {
-	if !p.mayBeStored {
+	if err := p.inspect(); err != nil {
+		return err
+	}
+	if p.highest == nil {
 		for _, e := range p.take() {
 			if _, err := visit(e); err != nil {
 				return err
@@ -110,7 +137,7 @@ func (p *pending) scan(key []byte, visit visitor) error {
 	if err := p.store(); err != nil {
 		return err
 	}
-	p.mayBeStored = false
+	p.highest = nil
 	return p.stored.scan(key, func(e entry) (bool, error) {
 		p.stored.remove(key, e)
 		return visit(e)
