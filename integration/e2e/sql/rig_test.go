@@ -31,7 +31,12 @@ type rig struct {
 }
 
 func newRig(t *testing.T) *rig {
-	options := harness.Options{Size: 3, SessionTimeout: 3 * time.Second, KeepState: time.Hour, Env: []string{"HOLDFAST_SECRET_PG=" + postgrestest.Password}}
+	return newRigWith(t, harness.Options{Size: 3, SessionTimeout: 3 * time.Second})
+}
+
+func newRigWith(t *testing.T, options harness.Options) *rig {
+	options.KeepState = time.Hour
+	options.Env = []string{"HOLDFAST_SECRET_PG=" + postgrestest.Password}
 	r := &rig{t: t, cluster: harness.Processes(t, options), db: postgrestest.StartLogical(t, "jit=off", "timezone=Europe/Berlin")}
 	r.session.db = r.db
 	t.Cleanup(func() {
@@ -99,10 +104,14 @@ func (r *rig) submit(job, script string, flags ...string) {
 	if !slices.Contains(r.jobs, job) {
 		r.jobs = append(r.jobs, job)
 	}
-	r.cluster.CommandLine().Must(append([]string{
+	r.cluster.CommandLine().Must(r.command(job, script, flags...)...)
+}
+
+func (r *rig) command(job, script string, flags ...string) []string {
+	return append([]string{
 		"sql", "--name", job, "-p", "3", "--database", r.db.URL(), "--password", "${env:HOLDFAST_SECRET_PG}", "-c", script,
 		"--set", "execution.checkpointing.interval=300 ms", "--set", "execution.checkpointing.dir=" + r.cluster.CheckpointDir(job),
-	}, flags...)...)
+	}, flags...)
 }
 
 // await waits until a query returns true.

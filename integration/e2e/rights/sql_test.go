@@ -1,0 +1,35 @@
+package rights
+
+import (
+	"testing"
+
+	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
+)
+
+func TestSQL_NeedsTheRoleAndTheGrantsOfItsJob(t *testing.T) {
+	harness.RequireEnv(t, harness.EnvBin)
+	db := postgrestest.StartLogical(t)
+	db.Query(t, "CREATE TABLE sales (id int PRIMARY KEY); INSERT INTO sales VALUES (1)")
+	admin := newPerson(t).with("HOLDFAST_SECRET_PG=" + postgrestest.Password)
+	admin.stopsLater("hf")
+	var cluster struct{ Address string }
+	admin.json("init --dir hf --nodes 1", &cluster)
+	user := newPerson(t).with("HOLDFAST_ADDRESS="+cluster.Address, "HOLDFAST_TLS_CA_FILE="+admin.file("hf", "tls", "ca.crt"), "HOLDFAST_TOKEN_FILE=token")
+	user.write("token", admin.must("token create ann"))
+	user.write("view.sql", "CREATE MATERIALIZED VIEW copy AS TABLE sales")
+	user.write("drop.sql", "DROP MATERIALIZED VIEW copy")
+	command := "sql --database " + db.URL() + " --password ${env:HOLDFAST_SECRET_PG} "
+	admin.must("rules grant --user ann --role run-jobs --jobs other")
+	place := "postgres://" + db.Address + "/shop"
+	for _, grant := range []string{"--user ann --role run-jobs", "--secret env:HOLDFAST_SECRET_PG", "--read " + place, "--write " + place} {
+		user.says(command+"view.sql", refused, grant+" --jobs copy")
+		admin.must("rules grant " + grant + " --jobs copy")
+	}
+	user.must(command + "view.sql")
+	await.Until(t, harness.Patience(), "the view", func() bool { return db.Query(t, "SELECT to_regclass('copy') IS NOT NULL")[0] == "t" })
+	for _, ending := range []string{"drop.sql", "--rebuild view.sql", "--remove --name copy"} {
+		user.says(command+ending, refused, "needs the role operate")
+	}
+}
