@@ -23,6 +23,7 @@ func TestInFlight_Limit(t *testing.T) {
 		}, MaxInlineBytes / 4},
 		"at least once": {func(j jobState) { j.Spec.Checkpoint.Mode = holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE }, 0},
 		"a savepoint":   {func(j jobState) { j.Pending.Kind = holdfastv1.CheckpointKind_CHECKPOINT_KIND_SAVEPOINT }, 0},
+		"a SQL job":     {func(j jobState) { j.Spec.Operators[0].Sql = &holdfastv1.SqlOperator{} }, 0},
 		"a stop":        {func(j jobState) { j.Pending.Then = holdfastv1.BarrierThen_BARRIER_THEN_SUSPEND }, 0},
 		"a take-over":   {func(j jobState) { j.Pending.Trigger = holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_TAKE_OVER }, 0},
 	} {

@@ -86,7 +86,7 @@ func (d *differences) messages(path string, a, b protoreflect.Message) {
 		case f.Name() == "schema" && f.Kind() == protoreflect.StringKind:
 			d.note(path + "the fields of its type have changed")
 		case f.Name() == "sql" || f.Name() == "sql_gate":
-			d.note(path + "its script has changed")
+			d.note(path + "its plan or the settings of its script have changed")
 		case f.IsMap():
 			d.maps(name, x.Map(), y.Map())
 		case f.IsList():

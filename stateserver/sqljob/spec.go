@@ -3,6 +3,7 @@ package sqljob
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"regexp"
@@ -32,7 +33,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool { return strings.HasPrefix(key, recoveryPrefix) })
 	r := &holdfastv1.SubmitRequest{
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
-		Release: fmt.Sprintf("sql-%.12s", s.script.GetDigest()), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
+		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
 	}
 	for i, planned := range s.plan.GetOperators() {
 		o := describeOperator(s.plan, planned, uint32(given.Parallelism))
@@ -49,6 +50,18 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 		r.Spec.Operators = append(r.Spec.Operators, o)
 	}
 	return r, nil
+}
+
+// releaseOf returns the current job's release if the script and its settings are the same. Any other submission is a new release, even if an
+// earlier generation had it: no process could stand by for that one.
+func (x *submission) releaseOf(script *holdfastv1.SqlScript) string {
+	if x.alive() {
+		current := x.current.GetSpec().GetOperators()[0].GetSql().GetScript()
+		if current.GetDigest() == script.GetDigest() && maps.Equal(current.GetOverrides(), script.GetOverrides()) {
+			return x.current.GetSummary().GetRelease()
+		}
+	}
+	return fmt.Sprintf("sql-%.4x", sha256.Sum256([]byte(x.request.GetRequestId())))
 }
 
 func describeOperator(p *planv1.Plan, planned *planv1.Operator, parallelism uint32) *holdfastv1.Operator {

@@ -65,7 +65,7 @@ func TestLife_OfAView(t *testing.T) {
 		t.Error("no metric shows the hold")
 	}
 	r.refuses("--rebuild", r.command("totals", script+" HAVING count(*) > 1")...)
-	r.refuses("one subtask", "rescale", "totals", "--operator", "gate-1", "-p", "2")
+	r.refuses("one subtask", "rescale", "totals", "gate-1", "-p", "2")
 	if _, err := r.cluster.Submit(r.cluster.MustDescribe("totals").Spec, "other"); err == nil || !strings.Contains(err.Error(), "only the nodes can plan") {
 		t.Errorf("a client's own plan gets %v", err)
 	}
