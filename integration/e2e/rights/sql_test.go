@@ -9,7 +9,7 @@ import (
 )
 
 func TestSQL_NeedsTheRoleAndTheGrantsOfItsJob(t *testing.T) {
-	harness.RequireEnv(t, harness.EnvBin)
+	t.Setenv("HOLDFASTD", harness.Binary(t, "holdfastd"))
 	db := postgrestest.StartLogical(t)
 	db.Query(t, "CREATE TABLE sales (id int PRIMARY KEY); INSERT INTO sales VALUES (1)")
 	admin := newPerson(t).with("HOLDFAST_SECRET_PG=" + postgrestest.Password)
