@@ -128,7 +128,8 @@ func (g *Generator) allOutputs(q query) (items []string) {
 }
 
 func (g *Generator) limit() string {
-	return oneOf(g, " LIMIT 1", " LIMIT 2", " LIMIT 3", " LIMIT 5", fmt.Sprint(" LIMIT ", g.random.IntN(9)), " LIMIT ALL") + oneOf(g, "", "", " OFFSET 1", " OFFSET 2")
+	return oneOf(g, " LIMIT 1", " LIMIT 2", " LIMIT 3", " LIMIT 5", fmt.Sprint(" LIMIT ", g.random.IntN(9)), " LIMIT ALL") +
+		oneOf(g, "", "", " OFFSET 1", " OFFSET 2")
 }
 
 func (g *Generator) limited(s source) query {

@@ -54,7 +54,8 @@ func (b *binder) createFunction(s *ast.CreateFunctionStmt) (err error) {
 		return err
 	}
 	b.functions[f.name] = f
-	return forbid(expr.HasExplicitCollation(body), scalar.Offset(f.body), "COLLATE in the text that a function returns", "add COLLATE to an argument of the call")
+	return forbid(expr.HasExplicitCollation(body), scalar.Offset(f.body), "COLLATE in the text that a function returns",
+		"add COLLATE to an argument of the call")
 }
 
 func (f *function) applyOptions(options []*ast.Node) error {

@@ -79,7 +79,8 @@ func (b *binder) query(env environment, s *ast.SelectStmt) (*query, error) {
 	}
 	// GROUP BY DISTINCT only affects grouping sets, which are refused.
 	if err := only(s, offset, "with_clause", "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause", "group_distinct",
-		"having_clause", "window_clause", "values_lists", "op", "all", "larg", "rarg", "sort_clause", "limit_offset", "limit_count", "limit_option"); err != nil {
+		"having_clause", "window_clause", "values_lists", "op", "all", "larg", "rarg",
+		"sort_clause", "limit_offset", "limit_count", "limit_option"); err != nil {
 		return nil, err
 	}
 	env, err := b.with(env, s.WithClause)

@@ -117,7 +117,8 @@ func (r *relation) rename(alias *ast.Alias, offset int32) error {
 		return nil
 	}
 	if len(alias.Colnames) > len(r.fields) {
-		return refusal.At(offset, badReference, "table %q has %d columns available but %d columns specified", alias.Aliasname, len(r.fields), len(alias.Colnames))
+		return refusal.At(offset, badReference, "table %q has %d columns available but %d columns specified",
+			alias.Aliasname, len(r.fields), len(alias.Colnames))
 	}
 	r.fields = slices.Clone(r.fields)
 	for i, name := range words(alias.Colnames) {
