@@ -138,7 +138,12 @@ func (g *Generator) fullCondition(left, right []term) string {
 		return oneOf(g, "true", "false")
 	}
 	t := oneOf(g, shared...)
-	return t.text + " = " + oneOf(g, ofFamily(right, t.family)...).text + g.expand(oneOf(g, "", " AND @?"), slices.Concat(left, right), 1)
+	equal := t.text + " = " + oneOf(g, ofFamily(right, t.family)...).text
+	rest := g.expand(oneOf(g, "", " AND @?"), slices.Concat(left, right), 1)
+	if t.column == "d" { // a date and a timestamp need a merge join, which takes no other condition
+		return equal
+	}
+	return equal + rest
 }
 
 // merge merges the columns of USING, and returns their names.
