@@ -319,7 +319,7 @@ class JobSpec(_message.Message):
     def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ...) -> None: ...
 
 class Operator(_message.Message):
-    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas", "hold")
+    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas", "hold", "sql")
     class SchemasEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -345,6 +345,7 @@ class Operator(_message.Message):
     BUILT_IN_FIELD_NUMBER: _ClassVar[int]
     SCHEMAS_FIELD_NUMBER: _ClassVar[int]
     HOLD_FIELD_NUMBER: _ClassVar[int]
+    SQL_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     parallelism: int
@@ -363,7 +364,44 @@ class Operator(_message.Message):
     built_in: BuiltIn
     schemas: _containers.ScalarMap[str, str]
     hold: Hold
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., hold: _Optional[_Union[Hold, _Mapping]] = ...) -> None: ...
+    sql: SqlOperator
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., hold: _Optional[_Union[Hold, _Mapping]] = ..., sql: _Optional[_Union[SqlOperator, _Mapping]] = ...) -> None: ...
+
+class SqlOperator(_message.Message):
+    __slots__ = ("plan", "description", "script")
+    PLAN_FIELD_NUMBER: _ClassVar[int]
+    DESCRIPTION_FIELD_NUMBER: _ClassVar[int]
+    SCRIPT_FIELD_NUMBER: _ClassVar[int]
+    plan: bytes
+    description: str
+    script: SqlScript
+    def __init__(self, plan: _Optional[bytes] = ..., description: _Optional[str] = ..., script: _Optional[_Union[SqlScript, _Mapping]] = ...) -> None: ...
+
+class SqlScript(_message.Message):
+    __slots__ = ("digest", "session", "settings", "overrides")
+    class SettingsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class OverridesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    DIGEST_FIELD_NUMBER: _ClassVar[int]
+    SESSION_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    OVERRIDES_FIELD_NUMBER: _ClassVar[int]
+    digest: str
+    session: bytes
+    settings: _containers.ScalarMap[str, str]
+    overrides: _containers.ScalarMap[str, str]
+    def __init__(self, digest: _Optional[str] = ..., session: _Optional[bytes] = ..., settings: _Optional[_Mapping[str, str]] = ..., overrides: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Hold(_message.Message):
     __slots__ = ("longest_wait_ms", "implicit")
@@ -449,7 +487,7 @@ class AggregateDefinition(_message.Message):
     def __init__(self, name: _Optional[str] = ..., kind: _Optional[str] = ...) -> None: ...
 
 class OperatorTotals(_message.Message):
-    __slots__ = ("operator_uid", "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised", "notices", "withdrawn")
+    __slots__ = ("operator_uid", "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised", "notices", "withdrawn", "held", "state_added", "state_removed")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     RECORDS_IN_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_FIELD_NUMBER: _ClassVar[int]
@@ -460,6 +498,9 @@ class OperatorTotals(_message.Message):
     REVISED_FIELD_NUMBER: _ClassVar[int]
     NOTICES_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWN_FIELD_NUMBER: _ClassVar[int]
+    HELD_FIELD_NUMBER: _ClassVar[int]
+    STATE_ADDED_FIELD_NUMBER: _ClassVar[int]
+    STATE_REMOVED_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     records_in: int
     records_out: int
@@ -470,7 +511,18 @@ class OperatorTotals(_message.Message):
     revised: int
     notices: _containers.RepeatedCompositeFieldContainer[Notice]
     withdrawn: int
-    def __init__(self, operator_uid: _Optional[str] = ..., records_in: _Optional[int] = ..., records_out: _Optional[int] = ..., late: _Optional[int] = ..., late_emitted: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., revised: _Optional[int] = ..., notices: _Optional[_Iterable[_Union[Notice, _Mapping]]] = ..., withdrawn: _Optional[int] = ...) -> None: ...
+    held: HeldOutput
+    state_added: int
+    state_removed: int
+    def __init__(self, operator_uid: _Optional[str] = ..., records_in: _Optional[int] = ..., records_out: _Optional[int] = ..., late: _Optional[int] = ..., late_emitted: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., revised: _Optional[int] = ..., notices: _Optional[_Iterable[_Union[Notice, _Mapping]]] = ..., withdrawn: _Optional[int] = ..., held: _Optional[_Union[HeldOutput, _Mapping]] = ..., state_added: _Optional[int] = ..., state_removed: _Optional[int] = ...) -> None: ...
+
+class HeldOutput(_message.Message):
+    __slots__ = ("reason", "failing")
+    REASON_FIELD_NUMBER: _ClassVar[int]
+    FAILING_FIELD_NUMBER: _ClassVar[int]
+    reason: str
+    failing: bool
+    def __init__(self, reason: _Optional[str] = ..., failing: _Optional[bool] = ...) -> None: ...
 
 class Notice(_message.Message):
     __slots__ = ("kind", "text")
@@ -632,7 +684,7 @@ class SourceTraits(_message.Message):
     def __init__(self, bounded: _Optional[bool] = ..., untimed: _Optional[bool] = ..., lists: _Optional[bool] = ..., listing_interval_ms: _Optional[int] = ..., counts_bytes: _Optional[bool] = ..., reads_topics: _Optional[bool] = ..., changes: _Optional[bool] = ..., holds_slot: _Optional[bool] = ...) -> None: ...
 
 class SinkSpec(_message.Message):
-    __slots__ = ("connector", "topics", "delivery_guarantee", "properties", "managed", "traits")
+    __slots__ = ("connector", "topics", "delivery_guarantee", "properties", "managed", "traits", "sql_gate")
     class PropertiesEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -646,13 +698,15 @@ class SinkSpec(_message.Message):
     PROPERTIES_FIELD_NUMBER: _ClassVar[int]
     MANAGED_FIELD_NUMBER: _ClassVar[int]
     TRAITS_FIELD_NUMBER: _ClassVar[int]
+    SQL_GATE_FIELD_NUMBER: _ClassVar[int]
     connector: str
     topics: _containers.RepeatedScalarFieldContainer[str]
     delivery_guarantee: DeliveryGuarantee
     properties: _containers.ScalarMap[str, str]
     managed: bool
     traits: SinkTraits
-    def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., delivery_guarantee: _Optional[_Union[DeliveryGuarantee, str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., managed: _Optional[bool] = ..., traits: _Optional[_Union[SinkTraits, _Mapping]] = ...) -> None: ...
+    sql_gate: bytes
+    def __init__(self, connector: _Optional[str] = ..., topics: _Optional[_Iterable[str]] = ..., delivery_guarantee: _Optional[_Union[DeliveryGuarantee, str]] = ..., properties: _Optional[_Mapping[str, str]] = ..., managed: _Optional[bool] = ..., traits: _Optional[_Union[SinkTraits, _Mapping]] = ..., sql_gate: _Optional[bytes] = ...) -> None: ...
 
 class SinkTraits(_message.Message):
     __slots__ = ("gathered", "marker_property", "upserts", "rolls", "completes_partitions", "in_program", "target_noun")
@@ -1872,3 +1926,67 @@ class ReportProcessExitRequest(_message.Message):
 class ReportProcessExitResponse(_message.Message):
     __slots__ = ()
     def __init__(self) -> None: ...
+
+class SubmitSqlRequest(_message.Message):
+    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove")
+    class DatabaseEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class SettingsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    DATABASE_FIELD_NUMBER: _ClassVar[int]
+    DIRECTORY_FIELD_NUMBER: _ClassVar[int]
+    SETTINGS_FIELD_NUMBER: _ClassVar[int]
+    REBUILD_FIELD_NUMBER: _ClassVar[int]
+    REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
+    REMOVE_FIELD_NUMBER: _ClassVar[int]
+    text: str
+    name: str
+    database: _containers.ScalarMap[str, str]
+    directory: str
+    settings: _containers.ScalarMap[str, str]
+    rebuild: bool
+    request_id: str
+    remove: bool
+    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ...) -> None: ...
+
+class SubmitSqlResponse(_message.Message):
+    __slots__ = ("name", "job_id", "joined", "bounded", "warnings", "explanation", "dropped", "output_uid", "columns")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    JOINED_FIELD_NUMBER: _ClassVar[int]
+    BOUNDED_FIELD_NUMBER: _ClassVar[int]
+    WARNINGS_FIELD_NUMBER: _ClassVar[int]
+    EXPLANATION_FIELD_NUMBER: _ClassVar[int]
+    DROPPED_FIELD_NUMBER: _ClassVar[int]
+    OUTPUT_UID_FIELD_NUMBER: _ClassVar[int]
+    COLUMNS_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    job_id: str
+    joined: bool
+    bounded: bool
+    warnings: _containers.RepeatedScalarFieldContainer[str]
+    explanation: str
+    dropped: _containers.RepeatedScalarFieldContainer[str]
+    output_uid: str
+    columns: _containers.RepeatedCompositeFieldContainer[SqlColumn]
+    def __init__(self, name: _Optional[str] = ..., job_id: _Optional[str] = ..., joined: _Optional[bool] = ..., bounded: _Optional[bool] = ..., warnings: _Optional[_Iterable[str]] = ..., explanation: _Optional[str] = ..., dropped: _Optional[_Iterable[str]] = ..., output_uid: _Optional[str] = ..., columns: _Optional[_Iterable[_Union[SqlColumn, _Mapping]]] = ...) -> None: ...
+
+class SqlColumn(_message.Message):
+    __slots__ = ("name", "type")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    TYPE_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    type: str
+    def __init__(self, name: _Optional[str] = ..., type: _Optional[str] = ...) -> None: ...
