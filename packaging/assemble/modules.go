@@ -111,7 +111,7 @@ func (r *release) billOfMaterials(p platform, files tree, linked []*module) ([]b
 	return b.Bytes(), err
 }
 
-var licenseFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|unlicense)([-_.](?:txt|md|rst|mit|apache.*|bsd.*))?$`)
+var licenseFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|notice|unlicense)([-_.](?:txt|md|rst|mit|apache.*|bsd.*|postgresql|libpg_query))?$`)
 
 // licenseTexts returns the licenses and notices of the modules, most of which demand to be passed on with a binary.
 func licenseTexts(linked []*module) ([]byte, error) {
