@@ -285,6 +285,10 @@ bench-postgres-source: postgres ## the reader of the PostgreSQL source beside De
 	integration/debezium/debezium.sh
 	go test ./integration/debezium -run='^$$' -bench=. -benchtime=3x -timeout=30m
 
+.PHONY: bench-sql
+bench-sql: postgres ## SQL's latency, the cost of a transaction as tables grow, and two queries beside Flink (FLINK_LIB): ten minutes
+	HOLDFAST_TEST_PATIENCE=5m go test ./integration/e2e/sql -run='^$$' -bench=. -benchtime=1x -timeout=30m $(TEST_ARGS)
+
 .PHONY: bench-backlog
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes
 	go test ./integration/sinks -run='^$$' -bench=Checkpoint_Backlog -benchtime=1x $(TEST_ARGS)

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
 
 // rig is three nodes and a database.
 type rig struct {
-	t       *testing.T
+	t       testing.TB
 	cluster *harness.Cluster
 	db      *postgrestest.Server
 	jobs    []string
@@ -30,11 +30,11 @@ type rig struct {
 	session session
 }
 
-func newRig(t *testing.T) *rig {
+func newRig(t testing.TB) *rig {
 	return newRigWith(t, harness.Options{Size: 3, SessionTimeout: 3 * time.Second})
 }
 
-func newRigWith(t *testing.T, options harness.Options) *rig {
+func newRigWith(t testing.TB, options harness.Options) *rig {
 	options.KeepState = time.Hour
 	options.Env = []string{"HOLDFAST_SECRET_PG=" + postgrestest.Password}
 	r := &rig{t: t, cluster: harness.Processes(t, options), db: postgrestest.StartLogical(t, "jit=off", "timezone=Europe/Berlin")}

@@ -4,6 +4,7 @@
 #   run.sh fetch DIR                copies Flink's jars, which flink/pom.xml lists, into DIR. Set FLINK_LIB to that directory.
 #   run.sh build SYSTEM OUT         compiles into the directory OUT
 #   run.sh run SYSTEM OUT ARGS...   ARGS: servers topic query backend dir job events parallelism
+#   run.sh sql flink OUT ARGS...    ARGS: backend dir statements
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$here/../../..
@@ -32,17 +33,18 @@ case "${1:-} ${2:-}" in
   "run java")
     exec java -Xms4g -Xmx4g "${warm[@]}" -cp "$3/classes:$(cat "$3/classpath")" Queries "${@:4}"
     ;;
-  "run flink")
-    case $6 in
+  "run flink" | "sql flink")
+    case $1:$6 in
+      sql:*) main=Script heap=(-Xms4g -Xmx4g) ;;
       # These queries have little state.
-      append | upsert | parquet | avro* | csv) main=Connectors heap=(-Xms1g -Xmx1g) ;;
+      run:append | run:upsert | run:parquet | run:avro* | run:csv) main=Connectors heap=(-Xms1g -Xmx1g) ;;
       *) main=Queries heap=(-Xms4g -Xmx4g) ;;
     esac
     exec java "${heap[@]}" "${warm[@]}" --add-opens=java.base/{java.{util,lang,io,net,nio,time,util.concurrent.atomic},sun.nio.ch}=ALL-UNNAMED \
       -cp "$3/flink-classes:${FLINK_LIB:?must name the directory with the jars of Flink}/*" "$main" "${@:4}"
     ;;
   *)
-    echo "usage: run.sh fetch DIR | build java|flink OUT | run java|flink OUT ARGS..." >&2
+    echo "usage: run.sh fetch DIR | build java|flink OUT | run java|flink OUT ARGS... | sql flink OUT ARGS..." >&2
     exit 2
     ;;
 esac

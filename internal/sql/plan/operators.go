@@ -14,7 +14,8 @@ import (
 
 const (
 	maxOperators = 250
-	maxPlanBytes = 2 << 20
+	// maxPlanBytes leaves room for the rest of the job in one command of the log.
+	maxPlanBytes = 200 << 10
 	// maxParts limits the expressions of a plan, so that a plan which is far too large is refused before it is encoded.
 	maxParts = maxPlanBytes / 6
 )
@@ -50,7 +51,7 @@ func build(outputs []*logical.Output) (*planv1.Plan, error) {
 }
 
 func tooLarge() error {
-	return refusal.At(-1, "54001", "a plan may have at most %d operators and %d MiB", maxOperators, maxPlanBytes>>20).
+	return refusal.At(-1, "54001", "a plan may have at most %d operators and %d KiB", maxOperators, maxPlanBytes>>10).
 		WithHint("divide the script into several jobs, and move long lists to a table")
 }
 
