@@ -63,6 +63,7 @@ var quickGroups = []group{
 
 var commitGroups = []group{
 	{name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres")},
+	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated|Shop)_", needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
 		needs: slices.Concat(list("programs", "last release", "postgres"), clients),
@@ -239,6 +240,10 @@ var releaseGroups = []group{
 	{
 		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",
 		needs: list("programs", "formats"), env: list("HOLDFAST_TEST_LARGE_FILES=1"), limit: longRun,
+	},
+	{
+		name: "sql", tier: release, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
+		flags: list("-sql.queries=100"), needs: list("programs", "postgres"), limit: longRun,
 	},
 	{
 		name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_(Retained|Large)", needs: cluster,
