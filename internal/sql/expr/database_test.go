@@ -98,9 +98,10 @@ func connect(t *testing.T, server *postgrestest.Server, name string) *pgconn.PgC
 
 func openDatabase(t *testing.T, server *postgrestest.Server, index int, settings *planv1.Session) *database {
 	name, locale := fmt.Sprint("oracle", index), "LOCALE "+quote(settings.Collation.Ctype)
-	if settings.Collation.Provider == "i" {
+	switch settings.Collation.Provider {
+	case "i":
 		locale = "LOCALE_PROVIDER icu ICU_" + locale
-	} else if settings.Collation.Provider == "b" {
+	case "b":
 		locale = "LOCALE_PROVIDER builtin BUILTIN_" + locale
 	}
 	if err := connect(t, server, "postgres").Exec(t.Context(), "CREATE DATABASE "+name+" TEMPLATE template0 "+locale).Close(); err != nil {

@@ -81,6 +81,8 @@ func TestEvaluate_Examples(t *testing.T) {
 		"CASE WHEN 0 <> 0 THEN 1 / 0 ELSE int4_0 END":                   "0",
 		"date '1998-12-01' - interval '90' day":                         "1998-09-02 00:00:00",
 		"make_interval(days => 2, secs => 1.5)":                         "2 days 00:00:01.5",
+		"CASE WHEN false THEN 1e400 ELSE float8_0 END":                  "12.5",
+		"'1e 2'::numeric":                                               "100",
 		"date(timestamptz_0)":                                           "2026-03-29",
 		"trim(BOTH 'x' FROM 'xax') || position('b' IN 'ab')":            "a2",
 		"'a%' LIKE 'a#%' ESCAPE '#'":                                    "t",
@@ -128,7 +130,7 @@ func TestBind_Refusals(t *testing.T) {
 	unusual.RoundsFloats, unusual.EscapesBytes = true, true
 	// The position of the refusal is marked with ».
 	for marked, want := range map[string]string{
-		"1 + »lenght(text_0)":                             "did you mean length?",
+		"1 + »lengh2(text_0)":                             "did you mean length?",
 		"»ifnull(int4_0, 1)":                              "did you mean coalesce?",
 		"int4_0::»intger":                                 "did you mean integer?",
 		"»round(float8_0, 2)":                             "(numeric, [int4])",

@@ -29,7 +29,7 @@ const (
 	EndOfTimestamps int64 = 106751983
 
 	endOfDates     int64 = 2145031949
-	daysIn400Years       = 146097
+	daysIn400Years int64 = 146097
 )
 
 // Finite reports whether a date or timestamp is finite.

@@ -37,6 +37,9 @@ func parse(s *Session, t *planv1.Type, text string) (Value, error) {
 		if err != nil && s.Version >= 16 {
 			return ParseNumeric(PlainNumber(text))
 		}
+		if err != nil {
+			return ParseNumeric(spacedExponent.ReplaceAllString(text, "e"))
+		}
 		return v, err
 	case planv1.Kind_KIND_BYTEA:
 		return parseBytes(text)
@@ -118,6 +121,7 @@ func parseInt(kind planv1.Kind, text string) (Value, error) {
 
 var (
 	prefixedNumber = regexp.MustCompile(`^[-+]?0[xXoObB]\w{1,1000}$`)
+	spacedExponent = regexp.MustCompile(`[eE]\s+`) // which PostgreSQL reads before version 16
 	groupedDigits  = regexp.MustCompile(`\d+(_\d+)+`)
 )
 

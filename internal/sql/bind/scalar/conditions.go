@@ -2,6 +2,7 @@ package scalar
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -92,7 +93,7 @@ func (b *Binder) coalesce(n *ast.CoalesceExpr) (*planv1.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.apply("coalesce", args...)
+	return b.applyChoice("coalesce", args, slices.ContainsFunc(args[:len(args)-1], func(e *planv1.Expr) bool { return !varies(e) }))
 }
 
 func (b *Binder) caseWhen(n *ast.CaseExpr) (*planv1.Expr, error) {
@@ -102,7 +103,18 @@ func (b *Binder) caseWhen(n *ast.CaseExpr) (*planv1.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.apply("case", args...)
+	pruned := false
+	for i := range n.Args {
+		pruned = pruned || !varies(args[2*i])
+	}
+	return b.applyChoice("case", args, pruned)
+}
+
+// applyChoice applies CASE or COALESCE. If a constant has pruned a branch, that branch's cast to the common type may fail.
+func (b *Binder) applyChoice(name string, args []*planv1.Expr, pruned bool) (*planv1.Expr, error) {
+	inner := *b
+	inner.unreachable = b.unreachable || pruned
+	return inner.apply(name, args...)
 }
 
 func (b *Binder) branches(n *ast.CaseExpr) ([]*planv1.Expr, error) {
