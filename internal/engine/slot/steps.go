@@ -1,6 +1,7 @@
 package slot
 
 import (
+	"runtime/debug"
 	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -44,6 +45,16 @@ func (s *steps) waits() bool {
 	return s.task != nil && s.task.Moving() && time.Now().Before(s.deadline)
 }
 
+// `guarded` turns a panic of the task into a failure. A barrier may arrive while the attempt drains, after its own guard has ended.
+func (s *steps) guarded(call func(Stepper) error) (err error) {
+	defer func() {
+		if r := recover(); r != nil {
+			err = panicFailure(r, debug.Stack())
+		}
+	}()
+	return call(s.task)
+}
+
 func (a *attempt) step(checkpoint uint64) error {
 	return a.callStepper(func(task Stepper) error {
 		a.steps.doublings = min(a.steps.doublings+1, mostDoublings)
@@ -59,7 +70,7 @@ func (a *attempt) callStepper(call func(Stepper) error) error {
 		return nil
 	}
 	a.userCode = true
-	err := call(a.steps.task)
+	err := a.steps.guarded(call)
 	a.userCode = false
 	a.totals.stale = true
 	if a.stopped == nil && err != nil {

@@ -1,6 +1,7 @@
 package slot
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -32,4 +33,15 @@ func TestSteps_ACutWaitsLongerAfterWaitingInVain(t *testing.T) {
 			require.NoError(t, a.step(uint64(i+1)))
 		}
 	})
+}
+
+type panickingTask struct{ movingTask }
+
+func (*panickingTask) Step(uint64) error { panic("from the test") }
+
+func TestSteps_APanicIsAFailure(t *testing.T) {
+	a := &attempt{steps: steps{task: &panickingTask{}}}
+	if err := a.step(1); err == nil || !strings.Contains(userFailure(err).metadata["stack"], "panickingTask") {
+		t.Fatalf("got %v, want a failure with the stack of the panic", err)
+	}
 }
