@@ -10,6 +10,8 @@ type edge struct {
 	keyOf    keyFunc
 	// keepsUnmatched is set if the receiver needs the rows without a key.
 	keepsUnmatched bool
+	// onlyAdds is set if the receiver keeps too little state to take a row back.
+	onlyAdds bool
 	// `remote` is nil if the receiver is in this chain.
 	remote   Writer
 	local    batch
@@ -26,6 +28,7 @@ func (n *node) connect(receiver, input int) (err error) {
 	e := &edge{from: n, relation: int(in.GetRelation()), remote: c.host.Edge(receiver, input), errors: map[string]int64{}}
 	e.local.side = int(in.GetSide())
 	e.keepsUnmatched = joinSide(to, e.local.side).GetOuter()
+	e.onlyAdds = to.GetAppends() && (to.GetAggregate() != nil || to.GetTop() != nil)
 	n.edges = append(n.edges, e)
 	if e.steps, err = c.compileSteps(in.GetSteps()); err != nil {
 		return err
@@ -52,6 +55,9 @@ func (e *edge) put(row value.Row, weight int64) error {
 			return nil
 		}
 		row, weight = next, nextWeight
+	}
+	if weight < 0 && e.onlyAdds {
+		return errRetracted
 	}
 	key, err := e.keyOf(e.key[:0], row)
 	switch {

@@ -77,6 +77,7 @@ var (
 )
 
 var (
+	errRetracted = fmt.Errorf("a row was removed from an input that should only grow, so %w", ErrInconsistent)
 	errNegative  = fmt.Errorf("a row was removed that had not been added, so %w", ErrInconsistent)
 	errMalformed = fmt.Errorf("a record is malformed, so %w", ErrInconsistent)
 )

@@ -175,7 +175,19 @@ func (n *node) classify(cause error, weight int64, final bool) (string, error) {
 	}
 	text := cause.Error()
 	text = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
-	return fmt.Sprintf("%s, for a row of %s", text, n.spec.GetUid()), nil
+	return fmt.Sprintf("%s, for a row of %s", text, n.label()), nil
+}
+
+// maxLabelBytes limits the part of the query that an error shows.
+const maxLabelBytes = 100
+
+// label returns the operator's name in EXPLAIN, with its part of the query.
+func (n *node) label() string {
+	part := n.spec.GetDescription()
+	if len(part) > maxLabelBytes {
+		part = strings.ToValidUTF8(part[:maxLabelBytes], "") + "..."
+	}
+	return n.spec.GetUid() + " (" + part + ")"
 }
 
 // addError takes a weighted error, and passes it on.

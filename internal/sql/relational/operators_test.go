@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 )
 
@@ -84,6 +86,37 @@ func TestAggregate_ShowsOnlySpellingsThatTheInputHas(t *testing.T) {
 		j.delete("a", 1)
 		j.expect("1.00|1.00|1.00")
 	})
+}
+
+func TestAggregate_AnErrorShowsItsPartOfTheQuery(t *testing.T) {
+	run(t, "SELECT sum(n) FROM a GROUP BY k", func(j *testJob) {
+		j.put("a", `{"id":1,"n":"9e131071"}`)
+		j.put("a", `{"id":2,"n":"9e131071"}`)
+		j.expectHeld("for a row of aggregate-1 (sum(a.n) GROUP BY a.k)")
+	})
+}
+
+func TestAppends_ARetractionIsAFault(t *testing.T) {
+	for _, query := range []string{"SELECT max(k) FROM a", "SELECT max(k), count(DISTINCT k) FROM a", "SELECT k FROM a ORDER BY k LIMIT 1"} {
+		seed := uint64(0)
+		run(t, query, func(j *testJob) {
+			for _, o := range j.plan.Operators {
+				o.Appends = o.Appends || o.GetAggregate() != nil || o.GetTop() != nil
+			}
+			seed++
+			var err error
+			j.Job, err = relationaltest.New(j.plan, seed)
+			require.NoError(t, err)
+			j.put("a", `{"id":1,"k":1}`)
+			j.checkpoint("")
+			if err = j.Feed(j.source("a"), []byte("1"), nil); err == nil {
+				_, err = j.Checkpoint()
+			}
+			if !errors.Is(err, relational.ErrInconsistent) {
+				t.Fatalf("%s: got %v, want that the state does not fit the input", query, err)
+			}
+		})
+	}
 }
 
 func TestOrder_LongValuesDifferOnlyAtTheirEnds(t *testing.T) {
