@@ -40,10 +40,14 @@ type Script struct {
 
 // Outline only parses a script. It returns the job name for the first view that the script creates or drops, or for its first target of
 // INSERT, or else "". It also reports whether the script has a bare SELECT or an EXPLAIN.
-func Outline(text string) (name string, selects bool, err error) { return bind.Outline(text) }
+func Outline(text string) (name string, selects bool, err error) {
+	defer contain(&err)
+	return bind.Outline(text)
+}
 
-// Compile plans a script, and changes nothing. An error is a *refusal.Error, unless it comes from the catalog or the context.
-func Compile(ctx context.Context, r Request) (*Script, error) {
+// Compile plans a script, and changes nothing. An error is a *refusal.Error, unless it comes from the catalog, the context or a panic.
+func Compile(ctx context.Context, r Request) (_ *Script, err error) {
+	defer contain(&err)
 	bound, err := bind.Bind(ctx, r)
 	if err != nil {
 		return nil, err
@@ -68,7 +72,7 @@ func Compile(ctx context.Context, r Request) (*Script, error) {
 		s.Plan.Operators[i].Description = shorten(strings.TrimSpace(op.Description+" "+op.summary), maxDescription)
 		s.Bounded = s.Bounded && op.ends
 		for _, warning := range op.warnings {
-			s.Warnings = append(s.Warnings, op.Uid+": "+warning)
+			s.Warnings = append(s.Warnings, op.locate(warning))
 		}
 	}
 	return s, nil

@@ -177,7 +177,7 @@ func (d *described) gate(g *planv1.Gate, sides map[uint32]side) {
 			grows = grows || in.grows
 		}
 		if len(r.Key) > 0 && !r.Unique {
-			d.warnings = append(d.warnings, fmt.Sprintf("the query may return several rows for one key of %s, which would hold the output", r.Name))
+			d.warnings = append(d.warnings, fmt.Sprintf("the query may return several rows for one key of %s; while it does, the results wait", r.Name))
 		}
 	}
 	d.summary = "INTO " + list(results)

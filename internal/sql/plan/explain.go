@@ -53,6 +53,14 @@ type described struct {
 	ends, grows bool
 }
 
+// locate puts the operator's part of the query before a warning. The warnings of a gate already name their result.
+func (d *described) locate(warning string) string {
+	if d.GetGate() != nil {
+		return warning
+	}
+	return shorten(d.summary, maxName) + ": " + warning
+}
+
 // side is one input of an operator, which may be a union.
 type side struct {
 	columns []string

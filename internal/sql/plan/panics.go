@@ -1,0 +1,14 @@
+package plan
+
+import (
+	"fmt"
+	"runtime/debug"
+)
+
+// contain turns a panic into an error, if it is deferred. Scripts are planned, and their constants are evaluated, in the process of a
+// node, which one script must not end.
+func contain(err *error) {
+	if r := recover(); r != nil {
+		*err = fmt.Errorf("the script has hit a bug in Holdfast; please report it with this message: %v\n%s", r, debug.Stack())
+	}
+}
