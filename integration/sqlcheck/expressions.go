@@ -111,6 +111,8 @@ func (g *Generator) condition(scope []term, depth int) string {
 var aggregates = [][2]string{
 	{"sum(@k % 100)", "n"}, {"sum(@k)", "n"}, {"sum(@n)", "n"}, {"avg(@k)", "n"}, {"avg(@n)", "n"}, {"sum(DISTINCT @k)", "n"}, {"avg(DISTINCT @k)", "n"},
 	{"sum((@k % 9)::float8)", "f"}, {"avg((@k % 9)::real)", "f"}, {"sum(@i)", "i"}, {"bool_and(@b)", "b"}, {"bool_or(@?)", "b"},
+	{"var_pop(@n)", "n"}, {"variance(@k)", "n"}, {"stddev(@n)", "n"}, {"stddev_pop(DISTINCT @k)", "n"},
+	{"bit_and(@k)", "n"}, {"bit_or(@k)", "n"}, {"bit_xor(@k)", "n"}, {"bit_xor(DISTINCT @k)", "n"},
 }
 
 // aggregate returns a call of an aggregate, whose text does not depend on the order of the rows.

@@ -13,7 +13,7 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// Accumulator is the state of count, sum, avg, bool_and or bool_or for one group. It is exact: a retracted value leaves no trace, and the
+// Accumulator is the state of an aggregate other than min and max for one group. It is exact: a retracted value leaves no trace, and the
 // order of the values does not matter. Counts may be negative in a partial accumulator.
 type Accumulator interface {
 	// Add adds a value with a weight. The value is not NULL, except for count(*).
@@ -67,11 +67,16 @@ func Extreme(c *planv1.AggregateCall) (isMax, ok bool) {
 func Accumulators(c *planv1.AggregateCall) (func() Accumulator, error) {
 	name, result := AggregateName(c), c.GetType().GetKind()
 	average := name == "avg"
+	measure, isStatistic := statistics[name]
 	switch kind := c.GetArgumentType().GetKind(); {
 	case name == "count":
 		return func() Accumulator { return new(counter) }, nil
 	case name == "bool_and" || name == "every" || name == "bool_or":
 		return func() Accumulator { return &boolTally{decisive: name == "bool_or"} }, nil
+	case isStatistic:
+		return func() Accumulator { return &variance{statistic: measure, argument: kind} }, nil
+	case bitRules[name] != nil:
+		return func() Accumulator { return &bitTally{rule: bitRules[name]} }, nil
 	case name != "sum" && !average:
 	case isInteger(kind):
 		return func() Accumulator { return &integerSum{numericSum{average: average}, result} }, nil

@@ -27,6 +27,7 @@ func TestOracle_State(t *testing.T) {
 			d.checkKeys(t, &planv1.SortKey{Type: typeOf(kind), Descending: d.oneIn(2), NullsFirst: d.oneIn(2)})
 		}
 	}
+	d.checkVarianceLimits(t)
 	for range max(*expressions/50, 1) {
 		for _, o := range expr.Overloads() {
 			if expr.IsAggregate(o.Name) && !t.Failed() {
@@ -106,6 +107,9 @@ func (d *database) checkAggregate(t *testing.T, name string, of *planv1.Type) {
 	query := fmt.Sprintf("SELECT %s(v) FROM unnest(ARRAY[%s]::%s[]) v", name, strings.Join(kept, ", "), value.TypeName(of))
 	want := d.ask(t, query)[0]
 	got, err := merged.Result()
+	if isStatistic(name) && call.Type.Kind == float8 && !got.IsNull() && want.code == "" && nearlyEqual(got.Float(), want.rows[0]) {
+		want.rows[0] = d.print(call.Type, got)
+	}
 	switch {
 	case want.code != "" && (err == nil && of.Kind != numeric || codeOf(err) == want.code): // only an intermediate result may overflow
 	case err != nil || !slices.Equal(want.rows, []string{d.print(call.Type, got)}) || compareColumn("", call.Type, name, want) != nil:
