@@ -100,6 +100,9 @@ func (d *database) compare(t *testing.T, tr trial, want answer) (string, error) 
 	if err != nil {
 		return d.compareRefusal(t, tr, err, want)
 	}
+	if d.version < 15 && name == "?column?" && want.field.Name == "bool" { // the name of a bare TRUE or FALSE
+		name = "bool"
+	}
 	if err := compareColumn(tr.sql, e.Type, name, want); err != nil {
 		return "", err
 	}

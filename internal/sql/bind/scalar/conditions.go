@@ -2,7 +2,6 @@ package scalar
 
 import (
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -81,10 +80,19 @@ func combine[T any](b *Binder, junction string, items []T, condition func(T) (*p
 	return b.apply(junction, terms...)
 }
 
+// branch binds a result of CASE or COALESCE. An unreachable constant keeps only its type, so that its cast cannot fail.
+func (b *Binder) branch(n *ast.Node) (*planv1.Expr, error) {
+	e, err := b.Bind(n)
+	if b.unreachable && e.GetConstant() != nil && !isLiteral(e) {
+		return expr.Constant(value.Value{}, e.Type), err
+	}
+	return e, err
+}
+
 func (b *Binder) coalesce(n *ast.CoalesceExpr) (*planv1.Expr, error) {
 	outer := b.unreachable
 	args, err := mapAll(n.Args, func(arg *ast.Node) (*planv1.Expr, error) {
-		e, err := b.Bind(arg)
+		e, err := b.branch(arg)
 		v, _ := constantValue(e)
 		b.unreachable = b.unreachable || !v.IsNull()
 		return e, err
@@ -93,7 +101,7 @@ func (b *Binder) coalesce(n *ast.CoalesceExpr) (*planv1.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return b.applyChoice("coalesce", args, slices.ContainsFunc(args[:len(args)-1], func(e *planv1.Expr) bool { return !varies(e) }))
+	return b.apply("coalesce", args...)
 }
 
 func (b *Binder) caseWhen(n *ast.CaseExpr) (*planv1.Expr, error) {
@@ -103,18 +111,7 @@ func (b *Binder) caseWhen(n *ast.CaseExpr) (*planv1.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	pruned := false
-	for i := range n.Args {
-		pruned = pruned || !varies(args[2*i])
-	}
-	return b.applyChoice("case", args, pruned)
-}
-
-// applyChoice applies CASE or COALESCE. If a constant has pruned a branch, that branch's cast to the common type may fail.
-func (b *Binder) applyChoice(name string, args []*planv1.Expr, pruned bool) (*planv1.Expr, error) {
-	inner := *b
-	inner.unreachable = b.unreachable || pruned
-	return inner.apply(name, args...)
+	return b.apply("case", args...)
 }
 
 func (b *Binder) branches(n *ast.CaseExpr) ([]*planv1.Expr, error) {
@@ -131,7 +128,7 @@ func (b *Binder) branches(n *ast.CaseExpr) ([]*planv1.Expr, error) {
 		decided := b.unreachable
 		holds, known := constantValue(when)
 		b.unreachable = decided || known && !holds.Bool()
-		then, err := b.Bind(branch.GetCaseWhen().Result)
+		then, err := b.branch(branch.GetCaseWhen().Result)
 		if err != nil {
 			return nil, err
 		}
@@ -141,7 +138,7 @@ func (b *Binder) branches(n *ast.CaseExpr) ([]*planv1.Expr, error) {
 	if n.Defresult == nil {
 		return args, nil
 	}
-	otherwise, err := b.Bind(n.Defresult)
+	otherwise, err := b.branch(n.Defresult)
 	return append(args, otherwise), err
 }
 
