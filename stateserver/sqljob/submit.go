@@ -142,6 +142,11 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 	if err := x.node.Planned().Check(ctx, request.Spec); err != nil {
 		return err
 	}
+	if earlier == nil {
+		if err := x.setIdentities(ctx, next.plan); err != nil {
+			return err
+		}
+	}
 	if x.request.GetRebuild() && x.current != nil {
 		if err := x.abandon(ctx, x.current); err != nil {
 			return err

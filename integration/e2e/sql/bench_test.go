@@ -116,6 +116,6 @@ func BenchmarkGrowth(b *testing.B) {
 		b.ReportMetric(quantile(ratios, 0.5), kind.name+"-ratio")
 	}
 	for _, r := range rigs {
-		r.await("the right result", equal("TABLE revenue", revenueQuery))
+		r.await("the right result", equal("SELECT country, n, total, most FROM revenue", revenueQuery))
 	}
 }

@@ -163,3 +163,22 @@ func TestLocal_ContinuesAndCleansUp(t *testing.T) {
 		t.Errorf("private nodes have left %q", left)
 	}
 }
+
+func TestNoKey_TheTableGetsAnIdentity(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, strings.Replace(sales, "PRIMARY KEY", "", 1)+"; CREATE TABLE mute (n int); ALTER TABLE mute REPLICA IDENTITY NOTHING")
+	r.refuses("has no primary key", r.command("bare", salesQuery)...)
+	r.refuses("has no primary key", r.command("totals", "CREATE MATERIALIZED VIEW totals AS SELECT * FROM sales, mute")...)
+	r.cluster.CommandLine().Must(r.command("totals", "EXPLAIN "+salesScript)...)
+	r.await("an open transaction", "BEGIN; SELECT true FROM sales")
+	r.refuses("lock timeout", r.command("totals", salesScript)...)
+	r.await("the table as it was", "COMMIT; SELECT relreplident = 'd' FROM pg_class WHERE relname = 'sales'")
+	expectNothingLeft(t, r.db)
+
+	if _, errs, code := r.cluster.CommandLine().Run(r.command("totals", salesScript)...); code != 0 || !strings.Contains(errs, "REPLICA IDENTITY FULL") {
+		t.Fatalf("the submission ends with %d and %q, want a warning", code, errs)
+	}
+	r.change("INSERT INTO sales TABLE sales")
+	r.change("UPDATE sales SET shop = 3 WHERE id = 2; DELETE FROM sales WHERE ctid = '(0,1)'")
+}

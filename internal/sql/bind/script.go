@@ -66,6 +66,8 @@ type binder struct {
 	// sinks has the sink of each database, by the database's identity.
 	sinks         map[string]*logical.Endpoint
 	read, written []place
+	// noIdentity refuses a table that the submission would have to alter. It applies to a bare query, which leaves nothing behind.
+	noIdentity error
 
 	// offset is the position of the current statement.
 	offset      int32
@@ -168,6 +170,9 @@ func (b *binder) checkPurpose() error {
 		}
 		if o.Table.Endpoint.Connector == logical.Program && len(outputs) > 1 {
 			return refusal.Unsupported(o.Offset, "a bare SELECT beside another result", "run the SELECT as a script of its own")
+		}
+		if o.Table.Endpoint.Connector == logical.Program {
+			return b.noIdentity
 		}
 	}
 	return nil

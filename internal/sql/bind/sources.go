@@ -34,7 +34,7 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 	case logical.Postgres:
 		from.Changes = true
 		from.InsertsOnly = t.LacksIdentity && t.option("emit") == "inserts"
-		from.Endpoint, err = postgresSource(t, offset)
+		from.Endpoint, err = b.postgresSource(t, offset)
 	case logical.Kafka:
 		from.Endpoint, err = kafkaSource(t, offset)
 	default:
@@ -48,7 +48,7 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 		forbid(t.option("key") != "", offset, "reading a table with the option key", "declare a PRIMARY KEY instead"))
 }
 
-func postgresSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
+func (b *binder) postgresSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
 	mode := t.option("scan.startup.mode")
 	switch {
 	case mode == "latest-offset":
@@ -57,9 +57,12 @@ func postgresSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
 		return nil, refusal.At(offset, notReady, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
 	case t.LacksIdentity && t.option("emit") != "inserts" && mode != "snapshot":
 		name := quoted(t.Schema) + "." + quoted(t.Name)
-		return nil, refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
+		b.noIdentity = refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
 			WithHint("add a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL in the database; "+
 				"if the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script", name, name)
+		if !t.MayGetIdentity {
+			return nil, b.noIdentity
+		}
 	}
 	if t.server.source == nil {
 		t.server.source = &logical.Endpoint{

@@ -50,6 +50,8 @@ type Table struct {
 	Unfollowable string
 	// LacksIdentity is set if the table has neither a Key nor REPLICA IDENTITY FULL, so that only its inserts can be read.
 	LacksIdentity bool
+	// MayGetIdentity is set if the submission of a job may give such a table REPLICA IDENTITY FULL.
+	MayGetIdentity bool
 	// Unreadable says by name why the changes of a column cannot be read.
 	Unreadable map[string]string
 	// Generated maps the name of each generated column to its expression.

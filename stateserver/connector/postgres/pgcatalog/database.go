@@ -74,6 +74,9 @@ func (d *Database) Close() {
 	_ = d.pg.Close(ctx) // the socket is closed in any case
 }
 
+// Place returns the name of the database in grants.
+func (d *Database) Place() string { return d.place }
+
 // Info implements [catalog.Database].
 func (d *Database) Info() catalog.Info { return d.info }
 
@@ -182,6 +185,12 @@ func (d *Database) Enum(ctx context.Context, schema, name string) (*planv1.Type,
 // DropView drops a table that Holdfast has created for a materialized view, with its rows in Holdfast's own tables. It refuses any other table.
 func (d *Database) DropView(ctx context.Context, schema, name string) error {
 	return d.explain(postgres.DropView(ctx, d.pg, schema, name))
+}
+
+// SetFullIdentity gives a table REPLICA IDENTITY FULL. It waits only briefly for the lock, because the application's queries queue behind it.
+func (d *Database) SetFullIdentity(ctx context.Context, schema, name string) error {
+	sql := "SET LOCAL lock_timeout = '2s'; ALTER TABLE " + postgres.QualifiedName(schema, name) + " REPLICA IDENTITY FULL"
+	return d.explain(d.pg.Exec(ctx, sql).Close())
 }
 
 // `get` decodes the columns of a query's row into the fields of `to`. Without a row it leaves `to` as it is.

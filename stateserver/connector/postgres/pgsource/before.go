@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pglogrepl"
 )
 
-// The values of pg_class.relreplident for REPLICA IDENTITY FULL and USING INDEX.
-const identityFull, identityIndex = "f", "i"
+// The values of pg_class.relreplident for REPLICA IDENTITY DEFAULT, FULL and USING INDEX.
+const identityDefault, identityFull, identityIndex = "d", "f", "i"
 
 // hasFormerRow reports whether a change comes with all former values of its row. The server claims that if the root of a partitioned table
 // has the identity FULL, even if the partition has logged only its key. The other values are then null.

@@ -58,6 +58,7 @@ func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 		return nil
 	}
 	setKey(out, t)
+	out.MayGetIdentity = out.LacksIdentity && in.config.Publication == "" && t.mayGetIdentity()
 	err = in.check(ctx, t, out)
 	if stopsJob(err) {
 		out.Unfollowable = err.Error()
@@ -79,6 +80,12 @@ func setKey(out *catalog.Table, t *table) {
 		return
 	}
 	out.LacksIdentity = len(t.withoutFormerRows()) > 0
+}
+
+// mayGetIdentity reports whether REPLICA IDENTITY FULL would override no choice of the user, and make no update fail (P16).
+func (t *table) mayGetIdentity() bool {
+	virtual := slices.ContainsFunc(t.Columns, func(c column) bool { return c.Virtual })
+	return t.Kind == "r" && t.Parts[0].Identity == identityDefault && len(t.Key) == 0 && !virtual
 }
 
 // `check` returns the obstacle to following a table, if there is one.

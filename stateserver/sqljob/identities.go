@@ -1,0 +1,53 @@
+package sqljob
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+)
+
+// setIdentities makes the databases log the old rows of the followed tables that have no key.
+func (x *submission) setIdentities(ctx context.Context, p *planv1.Plan) error {
+	for _, op := range p.GetOperators() {
+		source := op.GetSource()
+		if source.GetEncoding() != planv1.Encoding_ENCODING_TUPLES || source.GetBounded() {
+			continue
+		}
+		keyless := slices.DeleteFunc(slices.Clone(source.Relations), func(r *planv1.Relation) bool { return len(r.Key) > 0 || r.InsertsOnly })
+		if err := x.setIdentitiesIn(ctx, source.GetConnector().GetProperties(), keyless); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (x *submission) setIdentitiesIn(ctx context.Context, login map[string]string, tables []*planv1.Relation) error {
+	if len(tables) == 0 {
+		return nil
+	}
+	db, err := x.catalog.open(ctx, login, false)
+	if err != nil {
+		return err
+	}
+	for _, r := range tables {
+		t, err := db.Table(ctx, r.Schema, r.Name)
+		if err != nil {
+			return err
+		}
+		if t == nil || !t.MayGetIdentity {
+			continue
+		}
+		if err := x.catalog.authorize(ctx, login, []connector.Place{{URL: db.Place(), Write: true}}); err != nil {
+			return err
+		}
+		if err := db.SetFullIdentity(ctx, r.Schema, r.Name); err != nil {
+			return fmt.Errorf("the table %q has no primary key, and could not get REPLICA IDENTITY FULL: %w; try again, or add a key", r.Name, err)
+		}
+		x.response.Warnings = append(x.response.Warnings,
+			fmt.Sprintf("the table %q has no primary key, so it now has REPLICA IDENTITY FULL: its updates and deletes log the old row", r.Name))
+	}
+	return nil
+}
