@@ -15,7 +15,7 @@ func TestConsole_AQueryAndWhyItIsHeld(t *testing.T) {
 		CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s');
 		CREATE FOREIGN TABLE words (id int PRIMARY KEY, n int, word text) SERVER bus OPTIONS (topic 'words');
 		CREATE FOREIGN TABLE shares (word text PRIMARY KEY, share bigint) SERVER bus OPTIONS (topic 'echoes');
-		INSERT INTO shares SELECT word, 100 / sum(n) FROM words WHERE word <> '%s' GROUP BY 1`, r.broker.ListenAddrs()[0], markup))
+		INSERT INTO shares SELECT word || '%s', 100 / sum(n) FROM words GROUP BY 1`, r.broker.ListenAddrs()[0], markup))
 	b := startBrowser(t)
 	b.open(r.console(0) + "/jobs/shares")
 	b.shows("is held", "division by zero", "sum(", markup)

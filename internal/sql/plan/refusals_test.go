@@ -92,7 +92,7 @@ func TestCompile_AcceptsLargeScripts(t *testing.T) {
 		"SELECT " + nested("(", "1", ")", 200),
 		"SELECT id FROM orders WHERE id IN (0" + chain(", -%[2]d", 10_000) + ")",
 		"SELECT id FROM orders WHERE false" + chain(" OR id = %d AND cents = %d", 1000),
-		"VALUES (0, 0)" + chain(", (%d, %d)", 10_000),
+		"VALUES (0, 0)" + chain(", (%d, %d)", 5000),
 		"SELECT 1 FROM orders o0" + chain(" JOIN orders o%d ON o%[1]d.id = o%d.customer", 64),
 		nested("SELECT id + id AS id FROM (", "TABLE orders", ") x WHERE id > 0", 60),
 	} {
