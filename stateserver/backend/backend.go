@@ -65,6 +65,8 @@ type Spec struct {
 	Yield func()
 	// Lifetime ends when the State is about to be closed, so that calls which wait for a file return. It may be nil.
 	Lifetime context.Context
+	// FewChanges is a hint that most checkpoints change very little of the state.
+	FewChanges bool
 }
 
 // State is the working state of one attempt of a subtask, or of a subtask without checkpoints. Its owner calls one method at a time; only

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
 	"github.com/holdfast-io/holdfast/stateserver/jobfiles"
@@ -93,6 +94,7 @@ func (m *States) tryRestore(ctx context.Context, sub *subject) (backend.State, e
 	}
 	st, err := b.Open(ctx, backend.Spec{
 		Name: fmt.Sprintf("%d-%d", sub.view.ID, sub.view.Token), Space: sub.space, Room: sub.room, Yield: m.yielderOf(sub).yield, Lifetime: sub.lifetime,
+		FewChanges: traits.IsSQL(sub.spec),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open the state of subtask %d: %w", sub.view.ID, err)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -80,42 +81,52 @@ func BenchmarkLatency(b *testing.B) {
 	b.ReportMetric(quantile(seconds, 1), "s-max")
 }
 
-// BenchmarkGrowth runs the same transactions by turns on tables of two sizes. Each changes 100 joined rows.
-func BenchmarkGrowth(b *testing.B) {
-	const transactions = 300
-	sizes := []int{200_000, 2_000_000}
-	var rigs []*rig
-	for _, orders := range sizes {
-		r := newRigWith(b, harness.Options{})
-		r.fillShop(orders)
-		rigs = append(rigs, r)
-	}
-	const anyOf = " WHERE id = ANY (ARRAY(SELECT %s FROM generate_series(1, %d)))"
-	for _, kind := range []struct{ name, update string }{
-		{"orders", "UPDATE orders SET cents = cents + 1" + fmt.Sprintf(anyOf, "1 + 2 * (random() * %d / 2)::int", 100)},
-		{"hot-orders", "UPDATE orders SET cents = cents + 1" + fmt.Sprintf(anyOf, "2 * (random() * %d / 2)::int", 100)},
-		{"customers", "UPDATE customers SET country = mod(country + 1, 50)" + fmt.Sprintf(anyOf, "1 + (random() * %d / 10)::int", 20)},
-	} {
-		var costs [2][]float64
-		var ratios []float64
-		for round := range 3 {
-			for i, r := range rigs {
-				spent := processorTime(b, r.nodes(), func() {
-					for range transactions {
-						_, err := r.session.query(b.Context(), fmt.Sprintf(kind.update, sizes[i]))
-						require.NoError(b, err)
-					}
-					r.awaitCurrent(kind.name)
-				})
-				costs[i] = append(costs[i], 1000*spent.Seconds()/transactions)
-			}
-			ratios = append(ratios, costs[1][round]/costs[0][round])
+// A load is a series of transactions, each of which changes a number of random joined rows.
+type load struct {
+	name               string
+	transactions, rows int
+	pause              time.Duration
+}
+
+// cost returns the milliseconds of processor time that the nodes take for a transaction. `update` has the placeholders ORDERS and ROWS.
+func (l load) cost(r *rig, orders int, update string) float64 {
+	update = strings.NewReplacer("ORDERS", fmt.Sprint(orders), "ROWS", fmt.Sprint(l.rows)).Replace(update)
+	spent := processorTime(r.t, r.nodes(), func() {
+		for range l.transactions {
+			_, err := r.session.query(r.t.Context(), update)
+			require.NoError(r.t, err)
+			<-time.After(l.pause)
 		}
-		b.ReportMetric(quantile(costs[0], 0.5), kind.name+"-small-ms")
-		b.ReportMetric(quantile(costs[1], 0.5), kind.name+"-large-ms")
-		b.ReportMetric(quantile(ratios, 0.5), kind.name+"-ratio")
+		r.awaitCurrent("the load")
+	})
+	return 1000 * spent.Seconds() / float64(l.transactions)
+}
+
+// BenchmarkGrowth runs the same transactions by turns on tables of two sizes. Only the state of the smaller ones fits in the working copy.
+func BenchmarkGrowth(b *testing.B) {
+	const few, many = 200_000, 2_000_000
+	small, large := newRigWith(b, harness.Options{}), newRigWith(b, harness.Options{})
+	large.fillShop(many)
+	small.fillShop(few)
+	updates := []struct{ name, table, ids string }{
+		{"orders", "orders SET cents = cents + 1", "1 + 2 * (random() * ORDERS / 2)::int FROM generate_series(1, ROWS)"},
+		{"hot-orders", "orders SET cents = cents + 1", "2 * (random() * ORDERS / 2)::int FROM generate_series(1, ROWS)"},
+		{"customers", "customers SET country = (country + 1) % 50", "1 + (random() * ORDERS / 10)::int FROM generate_series(1, ROWS / 5)"},
 	}
-	for _, r := range rigs {
+	for _, l := range []load{{"light", 40, 10, 100 * time.Millisecond}, {"full", 200, 100, 0}} {
+		for _, u := range updates {
+			update := fmt.Sprintf("UPDATE %s WHERE id = ANY (ARRAY(SELECT %s))", u.table, u.ids)
+			var ofSmall, ofLarge float64
+			const rounds = 3
+			for range rounds {
+				ofSmall += l.cost(small, few, update) / rounds
+				ofLarge += l.cost(large, many, update) / rounds
+			}
+			b.ReportMetric(ofSmall, l.name+"/"+u.name+"/small-ms")
+			b.ReportMetric(ofLarge/ofSmall, l.name+"/"+u.name+"/ratio")
+		}
+	}
+	for _, r := range []*rig{small, large} {
 		r.await("the right result", equal("SELECT country, n, total, most FROM revenue", revenueQuery))
 	}
 }

@@ -137,7 +137,7 @@ func (b *Backend) Open(ctx context.Context, spec backend.Spec) (backend.State, e
 
 // newState returns a state that has no directory and no trees yet.
 func (b *Backend) newState(spec backend.Spec, cfg keyedstate.SpaceConfig) *State {
-	s := &State{b: b, name: spec.Name, takeDisk: spec.Room, yield: spec.Yield}
+	s := &State{b: b, name: spec.Name, takeDisk: spec.Room, yield: spec.Yield, fewChanges: spec.FewChanges}
 	s.ctx, s.stop = context.WithCancel(cmp.Or(spec.Lifetime, context.Background()))
 	s.log = b.log.With("state", spec.Name)
 	s.configure(cfg)
@@ -166,10 +166,15 @@ func (b *Backend) memTableSize() uint64 {
 	return size
 }
 
-// baseLevel returns the maximum size of the level below level 0, for memtables of the given size. Flushed tables are merged with
+// baseLevel returns the maximum size of the level below level 0. Flushed tables are merged with
 // that whole level. If the level were much larger than the flushed tables, compactions would mostly rewrite old data. The result is
 // capped because a checkpoint flushes a memtable long before the memtable is full.
-func baseLevel(memTable uint64) int64 { return int64(min(2*memTable, 16<<20)) }
+func (s *State) baseLevel() int64 {
+	if s.fewChanges {
+		return int64(min(2*s.memTable, 1<<20))
+	}
+	return int64(min(2*s.memTable, 16<<20))
+}
 
 // closedState unregisters a state that has been closed.
 func (b *Backend) closedState(s *State) {

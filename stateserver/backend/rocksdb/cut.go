@@ -133,7 +133,7 @@ func (s *State) measureCut(c *capture) error {
 			return err
 		}
 		measured.bytes += size.bytes
-		if size.costly {
+		if size.costly || s.fewChanges && size.bytes > 1<<20 {
 			measured.keptUntil = time.Now().Add(costlySizeKept)
 		}
 	}

@@ -24,6 +24,8 @@ type State struct {
 	// takeDisk is Spec.Room, and yield is Spec.Yield.
 	takeDisk func(n int) error
 	yield    func()
+	// fewChanges is Spec.FewChanges.
+	fewChanges bool
 
 	// `shape` guards the trees and the layout. The owner holds it while changing them. Bytes, which may run on other goroutines,
 	// takes it too.
