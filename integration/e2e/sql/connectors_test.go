@@ -49,6 +49,10 @@ func TestKafka_TopicsAreSourcesAndSinks(t *testing.T) {
 	r.submit("first", `SET "execution.record-errors.action" = 'skip'; `+first)
 	r.await("a tombstone", equal("SELECT name, n FROM seen", "VALUES ('?', 1), ('sum', 14)"))
 	r.awaitDescribed("first", "1 skipped")
+
+	require.NoError(t, k.Client().ProduceSync(t.Context(), &kgo.Record{Topic: doubled, Key: []byte("2")}).FirstErr())
+	r.awaitDescribed("second", "SUSPENDED")
+	r.awaitDescribed("second", "is a tombstone")
 }
 
 func TestFiles_ABoundedResultGoesToEveryFormat(t *testing.T) {

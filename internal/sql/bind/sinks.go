@@ -92,7 +92,8 @@ func kafkaSink(t *foreignTable, to *logical.Table, offset int32) (*logical.Endpo
 	properties := t.properties("scan.", "group.id", "isolation.level", "partition.discovery.", "commit.offsets.")
 	setDefault(properties, "format", "json")
 	return &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties},
-		forbid(strings.HasPrefix(properties["format"], "debezium"), offset, "writing Debezium's format", "use a PRIMARY KEY, or the option changelog")
+		forbid(strings.HasPrefix(properties["format"], "debezium"), offset, "writing Debezium's format",
+			"use the format json, with a PRIMARY KEY or the option changelog")
 }
 
 // place is a table, a topic or a path that the job reads or writes.

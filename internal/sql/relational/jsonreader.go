@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -43,6 +44,8 @@ func newBinder(names []string) *rows.Binder {
 	return (&rows.Converter{IgnoreUnknown: true, FoldNames: true}).NewBinder(names)
 }
 
+var errTombstone = errors.New("the record is a tombstone, but its table only appends; to delete rows, declare a PRIMARY KEY and use --rebuild")
+
 // read returns the row or the change of a record. A tombstone may have neither.
 func (r *jsonReader) read(key, record []byte) (_ value.Row, found bool, _ error) {
 	switch {
@@ -56,6 +59,8 @@ func (r *jsonReader) read(key, record []byte) (_ value.Row, found bool, _ error)
 		}
 		row, err := r.readChange(op, key, record, false)
 		return row, true, err
+	case r.envelope == nil && record == nil && len(key) > 0:
+		return nil, true, errTombstone
 	case record == nil:
 		return nil, false, nil
 	}

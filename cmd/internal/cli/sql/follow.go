@@ -156,7 +156,7 @@ func (f *follower) sayWhatStays() {
 		names += " " + s.GetName()
 	}
 	f.Note("the job has stopped, and leaves its results, a publication and %s in the database. The slot keeps the database's log, which grows "+
-		"until the same command continues the job. DROP MATERIALIZED VIEW removes all three, and --remove --name %s keeps the results",
+		"until the job runs again. DROP MATERIALIZED VIEW removes all three, and --remove --name %s keeps the results",
 		names, shell.Word(f.answer.GetName()))
 }
 
