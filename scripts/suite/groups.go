@@ -238,6 +238,14 @@ var releaseGroups = []group{
 		needs: list("programs"), env: list("HOLDFAST_TEST_LARGE_STATE=1"), limit: longRun,
 	},
 	{
+		name: "large-state", tier: release, packages: list("integration/e2e/sql"), tests: "^TestLargeState_",
+		needs: list("programs", "postgres"), env: list("HOLDFAST_TEST_LARGE_STATE=1", "HOLDFAST_TEST_PATIENCE=30m"), limit: longRun,
+	},
+	{
+		name: "large-state", tier: release, packages: list("integration/e2e/sql"), tests: "^TestExplodingJoin_", variant: true,
+		needs: list("programs", "postgres"), env: list("HOLDFAST_TEST_LARGE_STATE=1", "HOLDFAST_TEST_PATIENCE=30m"), limit: longRun,
+	},
+	{
 		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",
 		needs: list("programs", "formats"), env: list("HOLDFAST_TEST_LARGE_FILES=1"), limit: longRun,
 	},
