@@ -197,7 +197,7 @@ func numericRoot(v value.Value) (value.Value, error) {
 	return value.Quotient(&root, value.PowerOfTen(exact-scale), scale, true)
 }
 
-const powerHint = "multiply instead, as in x * x, use sqrt, or apply it when you read the result"
+const powerHint = "it takes only whole constants with an exact result; multiply instead, as in x * x, use sqrt, or apply it when you read the result"
 
 // exactPower takes only whole constants whose power is exact, such as 1024 ^ 3. Other results depend on the database's C library.
 func exactPower(c *call) (Func, error) {
