@@ -128,7 +128,7 @@ var confined = []struct {
 	{"github.com/hashicorp/raft", []string{"raftstore"}},
 	{"github.com/hashicorp/raft-boltdb", []string{"raftstore"}},
 	{"github.com/minio/minio-go", []string{"stateserver/storage/s3", "internal/kafkaconf"}}, // S3, and AWS's credentials
-	{"github.com/sqlc-dev/oliphant", []string{"internal/sql/bind"}},
+	{"github.com/sqlc-dev/oliphant", []string{"internal/sql/bind", "internal/sql/expr/database_test.go"}},
 	{"github.com/colinmarc/hdfs", []string{"stateserver/storage/hdfs"}},
 	{"github.com/confluentinc/confluent-kafka-go", nil}, // clients/go/kafka/librdkafka is a module of its own
 	{modulePath + "/clients/go/kafka/librdkafka", nil},
