@@ -27,6 +27,8 @@ func hasPlan(o *holdfastv1.Operator) bool {
 }
 
 // SubmitSql implements holdfastv1.JobService.
+//
+//nolint:staticcheck // the generated interface has this name
 func (j *jobService) SubmitSql(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_ *holdfastv1.SubmitSqlResponse, err error) {
 	if r.RequestId, err = requestID(r.RequestId); err != nil {
 		return nil, err
