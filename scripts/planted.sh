@@ -75,7 +75,7 @@ while IFS=$'\t' read -r bug package test message _; do
     bad=1
   elif ! grep -qF -- "$message" "$out" || ! grep -q '^--- FAIL\|^ *--- FAIL' "$out"; then
     printf '%-26s %-36s FAILS OTHERWISE, without "%s"\n' "$bug" "$test" "$message"
-    tail -n 30 "$out" >&2
+    grep -v '^ *time=\|^=== ' "$out" | tail -n 60 >&2 || true
     bad=1
   else
     printf '%-26s %-36s caught      %3d s\n' "$bug" "$test" $((SECONDS - begin))
