@@ -142,6 +142,11 @@ var suspensions = []suspension{
 			ofPostgres + "TestAdvice_AfterAGap", "integration/e2e/connectors/follow_test.go TestFollow_LifeOfASlot",
 		},
 	},
+	{
+		"a query fails on rows that cannot be corrected, or its join explodes",
+		[]string{"internal/engine/slot/steps.go Suspension", "internal/engine/sqltask/host.go Skipped", "internal/engine/sqltask/task.go explain"},
+		[]string{"integration/e2e/sql/limits_test.go TestRemedy_EachAdvisedSettingContinuesTheJob"},
+	},
 }
 
 // refusals are the sites that use one of the same reasons, but only refuse a request or a checkpoint, or fail a job at its start.

@@ -2,10 +2,12 @@ package sql
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
@@ -89,4 +91,33 @@ func TestLargeState_IsTenTimesTheNode(t *testing.T) {
 	if r.db.Query(t, "WITH want AS MATERIALIZED ("+query+") "+equal("SELECT at, n, total FROM large", "TABLE want"))[0] != "t" {
 		t.Error("the view differs from its query")
 	}
+}
+
+func TestRemedy_EachAdvisedSettingContinuesTheJob(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1, Files: true})
+	dir := strings.TrimPrefix(r.cluster.FilesDir(), "file://")
+	rows := strings.Repeat(`{"n":"one"}`+"\n", 5)
+	for i := range 400 {
+		rows += fmt.Sprintf(`{"n":%d}`+"\n", i)
+	}
+	require.NoError(t, os.WriteFile(dir+"/in.json", []byte(rows), 0o644))
+	script := fmt.Sprintf(`CREATE SERVER disk FOREIGN DATA WRAPPER filesystem;
+		CREATE FOREIGN TABLE numbers (n int) SERVER disk OPTIONS (path '%s', format 'json', "source.monitor-interval" '1 s');
+		CREATE MATERIALIZED VIEW pairs AS SELECT sum(a.n + b.n) FROM numbers a, numbers b;
+		SET "execution.record-errors.tolerable-in-a-row" = 2; SET "sql.max-pairs" = 1000;`, dir)
+	r.submit("pairs", script)
+	for _, advice := range []struct{ key, value string }{
+		{"execution.record-errors.action", "skip"}, {"execution.record-errors.tolerable-in-a-row", "10"}, {"sql.max-pairs", "1000000"},
+	} {
+		r.cluster.WaitJob("pairs", "a suspension that names "+advice.key, func(d *holdfastv1.JobDescription) error {
+			if !strings.Contains(d.GetReason().GetMessage(), advice.key) {
+				return fmt.Errorf("the reason is %v", d.GetReason())
+			}
+			return nil
+		})
+		script += fmt.Sprintf("SET %q = '%s';", advice.key, advice.value)
+		r.submit("pairs", script)
+	}
+	r.await("the sum of all pairs", "SELECT sum = 400 * 400 * 399 FROM pairs")
 }
