@@ -21,7 +21,7 @@ import (
 
 const (
 	lapEvents = 1_000_000
-	// warmLaps give Flink's compiler at least 20 seconds.
+	// Flink reaches its steady rate in the second lap.
 	warmLaps, timedLaps = 3, 3
 
 	eventColumns = "kind int, auction bigint, person bigint, price bigint, channel varchar, url varchar, extra varchar"
