@@ -212,7 +212,7 @@ func (b *binder) join(env environment, j *ast.JoinExpr) (*relation, error) {
 	return r, r.addTable(rangeTable{tableName{name: j.JoinUsingAlias.Aliasname}, r.fields[:len(names)]}, offset)
 }
 
-// using adds the conditions of USING to a join, and merges the columns. The first `split` fields are those of the left side.
+// using adds the conditions of USING to a join, and merges the columns. The first `split` fields belong to the left side.
 func (b *binder) using(r *relation, split int, names []string, offset int32) error {
 	var merged []field
 	for _, name := range names {

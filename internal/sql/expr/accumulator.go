@@ -28,7 +28,7 @@ type Accumulator interface {
 
 var errDamagedAccumulator = errors.New("the encoding of an accumulator is damaged")
 
-// IsAggregate reports whether a name is that of a supported aggregate.
+// IsAggregate reports whether a supported aggregate has the given name.
 func IsAggregate(name string) bool { return byName[name] != nil && byName[name][0].build == nil }
 
 // Aggregate resolves a call of an aggregate, and returns it with the converted argument. The argument is nil for count(*).

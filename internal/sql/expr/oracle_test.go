@@ -34,7 +34,7 @@ func settings(provider, locale, zone, order string) *planv1.Session {
 func eachDatabase(t *testing.T, test func(*testing.T, *database)) {
 	server := postgrestest.Start(t, "log_min_messages=fatal", "jit=off", "autovacuum=off")
 	if server.Version(t) < 14 {
-		t.Skip("the comparison needs PostgreSQL 14 or newer")
+		t.Skip("expressions follow PostgreSQL 14 and newer; older servers differ in infinities, intervals and column names")
 	}
 	for i, s := range []*planv1.Session{
 		settings("c", "C", "Europe/Berlin", "DMY"),

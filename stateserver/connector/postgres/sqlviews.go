@@ -154,7 +154,7 @@ func (t *target) reshape(ctx context.Context, r *result, wanted []definition) er
 	if before.Err != nil {
 		return before.Err
 	}
-	sql := "SET LOCAL lock_timeout = '2s'; " // all readers queue behind a statement that waits for the table
+	sql := "SET LOCAL lock_timeout = '2s'; " // while ALTER TABLE waits for its lock, it blocks all new readers
 	for _, action := range actions {
 		sql += fmt.Sprintf("ALTER TABLE %s %s; ", r.name, action)
 	}

@@ -15,7 +15,7 @@ import (
 // maxArguments is PostgreSQL's limit for a function.
 const maxArguments = 100
 
-// IsAggregate reports whether a name is that of a supported aggregate. Bind refuses the other aggregates by name.
+// IsAggregate reports whether a supported aggregate has the given name. Bind refuses the other aggregates by name.
 func IsAggregate(name string) bool { return expr.IsAggregate(name) }
 
 // IsFunction reports whether a name is that of a built-in function or aggregate that Holdfast supports or refuses by name.

@@ -14,7 +14,7 @@ func content(n *ast.Node) protoreflect.Message {
 	return m.Get(m.WhichOneof(m.Descriptor().Oneofs().Get(0))).Message()
 }
 
-// Offset returns the position of a node in the script, in bytes, or -1. The position of an operation is that of its operator.
+// Offset returns the position of a node in the script, in bytes, or -1. For `a + b` it is the position of the plus sign.
 func Offset(n *ast.Node) int32 {
 	switch {
 	case n.GetNode() == nil:

@@ -187,7 +187,7 @@ func (d *Database) DropView(ctx context.Context, schema, name string) error {
 	return d.explain(postgres.DropView(ctx, d.pg, schema, name))
 }
 
-// SetFullIdentity gives a table REPLICA IDENTITY FULL. It waits only briefly for the lock, because the application's queries queue behind it.
+// SetFullIdentity gives a table REPLICA IDENTITY FULL. It waits only briefly for the lock, because waiting blocks other queries of the table.
 func (d *Database) SetFullIdentity(ctx context.Context, schema, name string) error {
 	sql := "SET LOCAL lock_timeout = '2s'; ALTER TABLE " + postgres.QualifiedName(schema, name) + " REPLICA IDENTITY FULL"
 	return d.explain(d.pg.Exec(ctx, sql).Close())

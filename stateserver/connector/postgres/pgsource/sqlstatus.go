@@ -23,7 +23,7 @@ const (
 
 // status is what the source of a SQL job knows about the consistency of its records (P12). None of it is stored.
 type status struct {
-	// `op` and `text` are those of the last status record. `op` is 0 before the first one.
+	// `op` and `text` come from the last status record. `op` is 0 until there is such a record.
 	op   sqltuple.Op
 	text string
 	// `verified` is the position at the last check of the catalog on this connection, or 0. `fingerprint` is the result of that check.
