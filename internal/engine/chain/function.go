@@ -38,13 +38,13 @@ func Operate[IN, OUT, F any](s Input[IN], uid, kind string, fn F, bind func(F, E
 }
 
 // DeclareStates finds out which states fn declares, by opening a copy of fn.
-func DeclareStates[F any](op *Operator, fn F) (err error) {
+func DeclareStates(op *Operator, fn any) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("panic: %v", r)
 		}
 	}()
-	f := Copy(fn)
+	f := shallowCopy(fn)
 	if err := op.Open(f); err != nil {
 		return err
 	}

@@ -128,13 +128,18 @@ func CloseFunction(fn any) error {
 // Copy returns a shallow copy of fn if fn points to a struct, and otherwise fn itself. Attempts run concurrently, and each needs
 // its own fields.
 func Copy[F any](fn F) F {
+	copied, _ := shallowCopy(fn).(F) // a nil interface stays nil
+	return copied
+}
+
+func shallowCopy(fn any) any {
 	v := reflect.ValueOf(fn)
 	if v.Kind() != reflect.Pointer || v.Elem().Kind() != reflect.Struct {
 		return fn
 	}
 	c := reflect.New(v.Elem().Type())
 	c.Elem().Set(v.Elem())
-	return c.Interface().(F)
+	return c.Interface()
 }
 
 // OpenFunction calls the Open method of fn, if there is one. fn may belong to the engine or to the program.

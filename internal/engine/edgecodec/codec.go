@@ -40,40 +40,46 @@ var errDamaged = errors.New("the bytes of a value are damaged, or another versio
 
 // New derives the codec of T. If T cannot be encoded completely, the error names the part that would be lost.
 func New[T any]() (Codec[T], error) {
-	var f any
-	switch any(*new(T)).(type) {
+	if c, ok := scalar(*new(T)).(Codec[T]); ok {
+		return c, nil
+	}
+	return derived[T]()
+}
+
+// scalar returns the Codec for the type of `zero`, or nil if the codec must be derived. It is not generic, since every program would
+// compile all of its cases again for each type.
+func scalar(zero any) any {
+	switch zero.(type) {
 	case string:
-		f = Codec[string]{
+		return Codec[string]{
 			Encode: func(dst []byte, v string) ([]byte, error) { return append(dst, v...), nil },
 			Decode: func(b []byte) (string, error) { return string(b), nil },
 		}
 	case []byte:
-		f = Codec[[]byte]{Encode: encodeBytes, Decode: decodeBytes}
+		return Codec[[]byte]{Encode: encodeBytes, Decode: decodeBytes}
 	case int64:
-		f = fixed(func(v int64) uint64 { return uint64(v) }, func(n uint64) int64 { return int64(n) })
+		return fixed(func(v int64) uint64 { return uint64(v) }, func(n uint64) int64 { return int64(n) })
 	case int:
-		f = fixed(func(v int) uint64 { return uint64(v) }, func(n uint64) int { return int(n) })
+		return fixed(func(v int) uint64 { return uint64(v) }, func(n uint64) int { return int(n) })
 	case int32:
-		f = fixed(func(v int32) uint64 { return uint64(v) }, func(n uint64) int32 { return int32(n) })
+		return fixed(func(v int32) uint64 { return uint64(v) }, func(n uint64) int32 { return int32(n) })
 	case uint32:
-		f = fixed(func(v uint32) uint64 { return uint64(v) }, func(n uint64) uint32 { return uint32(n) })
+		return fixed(func(v uint32) uint64 { return uint64(v) }, func(n uint64) uint32 { return uint32(n) })
 	case uint64:
-		f = fixed(func(v uint64) uint64 { return v }, func(n uint64) uint64 { return n })
+		return fixed(func(v uint64) uint64 { return v }, func(n uint64) uint64 { return n })
 	case float64:
-		f = fixed(math.Float64bits, math.Float64frombits)
+		return fixed(math.Float64bits, math.Float64frombits)
 	case float32:
-		f = fixed(func(v float32) uint64 { return uint64(math.Float32bits(v)) }, func(n uint64) float32 { return math.Float32frombits(uint32(n)) })
+		return fixed(func(v float32) uint64 { return uint64(math.Float32bits(v)) }, func(n uint64) float32 { return math.Float32frombits(uint32(n)) })
 	case bool:
-		f = fixed(func(v bool) uint64 {
+		return fixed(func(v bool) uint64 {
 			if v {
 				return 1
 			}
 			return 0
 		}, func(n uint64) bool { return n != 0 })
-	default:
-		return derived[T]()
 	}
-	return f.(Codec[T]), nil
+	return nil
 }
 
 func encodeBytes(dst, v []byte) ([]byte, error) {

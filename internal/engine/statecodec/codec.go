@@ -34,44 +34,68 @@ type Codec[T any] struct {
 var errSize = errors.New("the size of the stored value does not match its type")
 
 // New returns the codec for T. Types other than scalars and proto messages are encoded as JSON.
+//
+// Every program compiles the generic functions again for each of its types, so they leave as much as they can to plain ones.
 func New[T any]() (Codec[T], error) {
-	var zero T
-	switch any(zero).(type) {
-	case int64:
-		return any(int64Codec).(Codec[T]), nil
-	case float64:
-		return any(float64Codec).(Codec[T]), nil
-	case string:
-		return any(stringCodec).(Codec[T]), nil
-	case bool:
-		return any(boolCodec).(Codec[T]), nil
-	case []byte:
-		return any(bytesCodec).(Codec[T]), nil
-	case proto.Message:
-		return protoCodec[T]()
-	}
 	t := reflect.TypeFor[T]()
-	switch t.Kind() {
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
-		reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint, reflect.Uint64:
+	if c, ok := scalarCodecs[t].(Codec[T]); ok {
+		return c, nil
+	}
+	if isInteger(t) {
 		return reflectedInt[T](), nil
+	}
+	c, err := untypedCodec(t)
+	switch {
+	case err != nil:
+		return Codec[T]{}, err
+	case c == nil:
+		return jsonCodec[T](), nil
+	}
+	return Codec[T]{
+		Name:    c.Name,
+		Mutable: c.Mutable,
+		Encode:  func(dst []byte, v T) ([]byte, error) { return c.Encode(dst, v) },
+		Decode: func(b []byte) (T, error) {
+			decoded, err := c.Decode(b)
+			v, _ := decoded.(T)
+			return v, err
+		},
+	}, nil
+}
+
+var scalarCodecs = map[reflect.Type]any{
+	reflect.TypeFor[int64]():   int64Codec,
+	reflect.TypeFor[float64](): float64Codec,
+	reflect.TypeFor[string]():  stringCodec,
+	reflect.TypeFor[bool]():    boolCodec,
+	reflect.TypeFor[[]byte]():  bytesCodec,
+}
+
+func isInteger(t reflect.Type) bool { return reflect.Int <= t.Kind() && t.Kind() <= reflect.Uint64 }
+
+// untypedCodec returns the codec for a proto message or a named scalar type, and nil for a type that is encoded as JSON.
+func untypedCodec(t reflect.Type) (*Codec[any], error) {
+	if t.Kind() != reflect.Interface && t.Implements(reflect.TypeFor[proto.Message]()) {
+		return protoCodec(t)
+	}
+	switch t.Kind() {
 	case reflect.Float32, reflect.Float64:
-		return reflected[T](float64Codec, reflect.TypeFor[float64]()), nil
+		return reflected(t, float64Codec), nil
 	case reflect.String:
-		return reflected[T](stringCodec, reflect.TypeFor[string]()), nil
+		return reflected(t, stringCodec), nil
 	case reflect.Bool:
-		return reflected[T](boolCodec, reflect.TypeFor[bool]()), nil
+		return reflected(t, boolCodec), nil
 	case reflect.Uintptr, reflect.Complex64, reflect.Complex128,
 		reflect.Chan, reflect.Func, reflect.UnsafePointer, reflect.Interface:
-		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state", t)
+		return nil, fmt.Errorf("values of type %s cannot be kept as state", t)
 	}
 	if h := hidden(t); h != nil {
-		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: none of its fields is exported, and encoding/json writes only exported fields", h)
+		return nil, fmt.Errorf("values of type %s cannot be kept as state: none of its fields is exported, and encoding/json writes only exported fields", h)
 	}
 	if err := unsupported(t); err != nil {
-		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: %w", t, err)
+		return nil, fmt.Errorf("values of type %s cannot be kept as state: %w", t, err)
 	}
-	return jsonCodec[T](), nil
+	return nil, nil
 }
 
 // `unsupported` returns an error if encoding/json cannot encode values of type t at all.
@@ -182,50 +206,57 @@ func appendBool(dst []byte, v bool) []byte {
 // reflectedInt returns the int64 codec for any other integer type that fits into int64.
 func reflectedInt[T any]() Codec[T] {
 	return Codec[T]{
-		Name: int64Codec.Name,
-		Encode: func(dst []byte, v T) ([]byte, error) {
-			r := reflect.ValueOf(v)
-			if r.CanInt() {
-				return appendInt64(dst, r.Int()), nil
-			}
-			if r.Uint() > math.MaxInt64 {
-				return dst, fmt.Errorf("%d is too large for state of type %s; the limit is %d", r.Uint(), r.Type(), math.MaxInt64)
-			}
-			return appendInt64(dst, int64(r.Uint())), nil
-		},
+		Name:   int64Codec.Name,
+		Encode: func(dst []byte, v T) ([]byte, error) { return encodeInt(dst, v) },
 		Decode: func(b []byte) (v T, err error) {
-			n, err := int64Codec.Decode(b)
-			if err != nil {
-				return v, err
-			}
-			r := reflect.ValueOf(&v).Elem()
-			if r.CanInt() && !r.OverflowInt(n) {
-				r.SetInt(n)
-				return v, nil
-			}
-			if r.CanUint() && n >= 0 && !r.OverflowUint(uint64(n)) {
-				r.SetUint(uint64(n))
-				return v, nil
-			}
-			return v, fmt.Errorf("the stored number %d does not fit into %s", n, r.Type())
+			err = decodeInt(b, &v)
+			return v, err
 		},
 	}
 }
 
+func encodeInt(dst []byte, v any) ([]byte, error) {
+	r := reflect.ValueOf(v)
+	if r.CanInt() {
+		return appendInt64(dst, r.Int()), nil
+	}
+	if r.Uint() > math.MaxInt64 {
+		return dst, fmt.Errorf("%d is too large for state of type %s; the limit is %d", r.Uint(), r.Type(), math.MaxInt64)
+	}
+	return appendInt64(dst, int64(r.Uint())), nil
+}
+
+func decodeInt(b []byte, pointer any) error {
+	n, err := int64Codec.Decode(b)
+	if err != nil {
+		return err
+	}
+	r := reflect.ValueOf(pointer).Elem()
+	if r.CanInt() && !r.OverflowInt(n) {
+		r.SetInt(n)
+		return nil
+	}
+	if r.CanUint() && n >= 0 && !r.OverflowUint(uint64(n)) {
+		r.SetUint(uint64(n))
+		return nil
+	}
+	return fmt.Errorf("the stored number %d does not fit into %s", n, r.Type())
+}
+
 // `reflected` returns a codec for a named type, based on the codec of its underlying type.
-func reflected[T, B any](base Codec[B], as reflect.Type) Codec[T] {
-	to := reflect.TypeFor[T]()
-	return Codec[T]{
+func reflected[B any](named reflect.Type, base Codec[B]) *Codec[any] {
+	underlying := reflect.TypeFor[B]()
+	return &Codec[any]{
 		Name: base.Name,
-		Encode: func(dst []byte, v T) ([]byte, error) {
-			return base.Encode(dst, reflect.ValueOf(v).Convert(as).Interface().(B))
+		Encode: func(dst []byte, v any) ([]byte, error) {
+			return base.Encode(dst, reflect.ValueOf(v).Convert(underlying).Interface().(B))
 		},
-		Decode: func(b []byte) (v T, err error) {
+		Decode: func(b []byte) (any, error) {
 			d, err := base.Decode(b)
 			if err != nil {
-				return v, err
+				return nil, err
 			}
-			return reflect.ValueOf(d).Convert(to).Interface().(T), nil
+			return reflect.ValueOf(d).Convert(named).Interface(), nil
 		},
 	}
 }
@@ -255,22 +286,20 @@ func jsonCodec[T any]() Codec[T] {
 	return c
 }
 
-func protoCodec[T any]() (Codec[T], error) {
-	t := reflect.TypeFor[T]()
+func protoCodec(t reflect.Type) (*Codec[any], error) {
 	if t.Kind() != reflect.Pointer {
-		return Codec[T]{}, fmt.Errorf("values of type %s cannot be kept as state: use a pointer to the proto message", t)
+		return nil, fmt.Errorf("values of type %s cannot be kept as state: use a pointer to the proto message", t)
 	}
 	fresh := func() proto.Message { return reflect.New(t.Elem()).Interface().(proto.Message) }
-	return Codec[T]{
+	return &Codec[any]{
 		Name:    "proto:" + string(fresh().ProtoReflect().Descriptor().FullName()),
 		Mutable: true,
-		Encode: func(dst []byte, v T) ([]byte, error) {
-			return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, any(v).(proto.Message))
+		Encode: func(dst []byte, v any) ([]byte, error) {
+			return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v.(proto.Message))
 		},
-		Decode: func(b []byte) (v T, err error) {
+		Decode: func(b []byte) (any, error) {
 			m := fresh()
-			err = proto.Unmarshal(b, m)
-			return m.(T), err
+			return m, proto.Unmarshal(b, m)
 		},
 	}, nil
 }

@@ -134,7 +134,7 @@ func second[T any](_ T, err error) error { return err }
 func TestCodec_DecodersTakeAnyBytes(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		b := rapid.SliceOf(rapid.Byte()).Draw(t, "bytes")
-		p, _ := protoCodec[*holdfastv1.Position]()
+		p, _ := New[*holdfastv1.Position]()
 		// Anything but a panic.
 		_ = []error{
 			second(int64Codec.Decode(b)), second(float64Codec.Decode(b)), second(boolCodec.Decode(b)),
