@@ -10,9 +10,11 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/engine/givensource"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -35,6 +37,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
 		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
 	}
+	states := 0
 	for i, planned := range s.plan.GetOperators() {
 		o := describeOperator(s.plan, planned, uint32(given.Parallelism))
 		if relational.Single(planned) {
@@ -48,6 +51,11 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 			return nil, err
 		}
 		r.Spec.Operators = append(r.Spec.Operators, o)
+		states += len(o.States)
+	}
+	if states > coordinator.MaxStates {
+		return nil, refusal.At(-1, "54001", "the plan needs %d states, and a job may have at most %d", states, coordinator.MaxStates).
+			WithHint("a join takes four to six; divide the script into several jobs")
 	}
 	return r, nil
 }

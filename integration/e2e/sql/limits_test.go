@@ -121,3 +121,15 @@ func TestRemedy_EachAdvisedSettingContinuesTheJob(t *testing.T) {
 	}
 	r.await("the sum of all pairs", "SELECT sum = 400 * 400 * 399 FROM pairs")
 }
+
+func TestManyJoins_TheRefusalSaysWhatToDo(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, sales)
+	var script strings.Builder
+	for i := range 65 {
+		fmt.Fprintf(&script, "CREATE MATERIALIZED VIEW v%d AS SELECT a.id FROM sales a JOIN sales b ON b.id = a.shop + %[1]d;", i)
+	}
+	r.refuses("a join takes four to six; divide the script into several jobs", r.command("many", script.String())...)
+	expectNothingLeft(t, r.db)
+}
