@@ -35,7 +35,7 @@ func survive(t *testing.T, seed uint64, count int) {
 	var queries []string
 	var indexes []int
 	for i := range count {
-		queries = append(queries, g.Query())
+		queries = append(queries, smallQuery(g))
 		indexes = append(indexes, i)
 	}
 	o, groups := newOracle(t, schema, queries), slices.Collect(slices.Chunk(indexes, viewsPerJob))
@@ -45,7 +45,7 @@ func survive(t *testing.T, seed uint64, count int) {
 		case statement := <-extra:
 			return stepped(statement + ";" + g.Transaction())
 		default:
-			return stepped(g.Transaction())
+			return keepPace + stepped(g.Transaction())
 		}
 	})
 	for i, group := range groups {
@@ -71,6 +71,19 @@ func survive(t *testing.T, seed uint64, count int) {
 	}
 	stop()
 	o.finish()
+}
+
+// keepPace slows the application down as the slowest job falls behind, so that the backlog of a busy machine stays short.
+const keepPace = `SELECT pg_sleep(least(1, (clock.tick - slowest.tick) / 300.0))
+	FROM clock, (SELECT max(tick) AS tick FROM observed GROUP BY job ORDER BY 1 LIMIT 1) slowest;`
+
+// smallQuery returns a query of which five fit into one job. The largest ones need over a hundred states each; sqlcheck has those.
+func smallQuery(g *sqlcheck.Generator) string {
+	for {
+		if query := g.Query(); strings.Count(query, "SELECT") <= 5 {
+			return query
+		}
+	}
 }
 
 // rotate rebuilds each job, so that every view gets the query, the columns and the key of its neighbour.
