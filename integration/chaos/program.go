@@ -19,8 +19,8 @@ type Program struct {
 	Parse func(value string) (job.Result, error)
 }
 
-// ownProgram returns the operator of the chaos.
-func ownProgram(t testing.TB) Program {
+// OwnProgram returns a build of the operator of the chaos: harness.ChaosOperator or harness.CrashOperator.
+func OwnProgram(t testing.TB, build string) Program {
 	t.Helper()
-	return Program{Path: harness.Binary(t, harness.ChaosOperator), Args: job.Job.Args, State: job.State, Parse: job.ParseResult}
+	return Program{Path: harness.Binary(t, build), Args: job.Job.Args, State: job.State, Parse: job.ParseResult}
 }

@@ -61,7 +61,7 @@ func (r *Run) Start(first ...int) *harness.Operator {
 		env = append(slices.Clone(env), "HOLDFAST_EXECUTION_STATE_RECOVERY_PATH="+r.Job.Restore)
 	}
 	if r.Program.Path == "" {
-		r.Program = ownProgram(r.T)
+		r.Program = OwnProgram(r.T, harness.ChaosOperator)
 	}
 	o := harness.StartProgram(r.T, r.Program.Path, r.Program.Args(r.Job), r.C.Addresses(first...), env...)
 	r.Operators = append(r.Operators, o)

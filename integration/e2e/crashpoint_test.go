@@ -21,7 +21,7 @@ func TestCrashPoints_OnlyInTheirBuild(t *testing.T) {
 		}
 	}
 	_, ofNodes := pointsIn(t, harness.CrashBuild, crashpoint.All())
-	reachable, ofOperators := pointsIn(t, harness.ChaosOperator, crashpoint.All())
+	reachable, ofOperators := pointsIn(t, harness.CrashOperator, crashpoint.All())
 	for _, p := range crashpoint.All() {
 		if !slices.Contains(ofNodes, p) && !slices.Contains(ofOperators, p) {
 			t.Errorf("the crash point %s is nowhere", p)

@@ -264,9 +264,11 @@ const LedgerBuild = "holdfastd-ledger"
 // CrashBuild is a holdfastd with crash points: see internal/crashpoint.
 const CrashBuild = "holdfastd-crashpoints"
 
-// ChaosOperator is the operator of the chaos: it counts a topic into another one. It has
-// crash points, which do nothing unless they are asked for.
+// ChaosOperator is the operator of the chaos: it counts a topic into another one.
 const ChaosOperator = "holdfast-chaos-operator"
+
+// CrashOperator is ChaosOperator with crash points, for which the whole engine is compiled again.
+const CrashOperator = "holdfast-chaos-operator-crashpoints"
 
 // TimeOperator has the programs of integration/eventtime.
 const TimeOperator = "holdfast-time-operator"
@@ -295,10 +297,11 @@ type program struct {
 var programs = map[string]program{
 	"holdfastd":                   {pkg: "./cmd/holdfastd"},
 	CrashBuild:                    {pkg: "./cmd/holdfastd", tags: "crashpoints", unshipped: true},
-	ChaosOperator:                 {pkg: "./integration/chaos/operator", tags: "crashpoints", unshipped: true},
+	ChaosOperator:                 {pkg: "./integration/chaos/operator", unshipped: true},
+	CrashOperator:                 {pkg: "./integration/chaos/operator", tags: "crashpoints", unshipped: true},
 	TimeOperator:                  {pkg: "./integration/eventtime/operator", unshipped: true},
 	PaymentsOperator:              {pkg: "./integration/e2e/payments", unshipped: true},
-	ConnectorsOperator:            {pkg: "./integration/e2e/connectors", unshipped: true},
+	ConnectorsOperator:            {pkg: "./integration/e2e/connectors/job", unshipped: true},
 	SourcesOperator:               {pkg: "./integration/e2e/sources", unshipped: true},
 	Interpreter:                   {pkg: "./integration/generated/interpreters/go", unshipped: true},
 	NextBuild:                     {pkg: "./cmd/holdfastd", patch: "next-release"},

@@ -148,6 +148,7 @@ func crashes(t *testing.T, backend string, tune ...func(*chaos.Crashes)) (x *cha
 func crashJob(t *testing.T, c *harness.Cluster, k *kafka.Cluster, control *crashpoint.Control, backend string, tune ...func(*chaos.Crashes)) *chaos.Crashes {
 	t.Helper()
 	x := &chaos.Crashes{Run: chaos.NewRun(t, c, k, harness.Seed(), 2, 40, harness.Sink()), Control: control, Done: map[string]int{}}
+	x.Program = chaos.OwnProgram(t, harness.CrashOperator)
 	x.Env, x.Job.Backend, x.Job.Interval, x.Job.Timeout = []string{control.Env()}, backend, 250*time.Millisecond, 3*time.Second
 	if backend != "memory" {
 		x.Job.Directory = c.CheckpointDir(x.Job.Name)

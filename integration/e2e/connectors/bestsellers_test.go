@@ -1,4 +1,4 @@
-package main
+package connectors
 
 import (
 	"encoding/json"
@@ -19,6 +19,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
+
+type sale struct {
+	ID       int64  `json:"id"`
+	Product  string `json:"product"`
+	Quantity int64  `json:"quantity"`
+}
 
 // oddTotals and bestsellersQuery are the job as a batch query.
 const (

@@ -1,4 +1,4 @@
-package main
+package connectors
 
 import (
 	"encoding/json"
@@ -20,7 +20,20 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
-// copiers build the job of copies.go in each language.
+// place is a path, a topic or a table, as its kind says: files, kafka or postgres.
+type place struct {
+	Kind   string        `json:"kind"`
+	Name   string        `json:"name"`
+	Format format.Format `json:"format"`
+}
+
+// route is an element of the variable COPIES.
+type route struct {
+	From place   `json:"from"`
+	To   []place `json:"to"`
+}
+
+// copiers build the job of job/copies.go in each language.
 var copiers = map[string]func(*testing.T) harness.Command{
 	"Go": func(t *testing.T) harness.Command {
 		return harness.Command{Path: harness.Binary(t, harness.ConnectorsOperator)}

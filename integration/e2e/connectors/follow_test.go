@@ -1,4 +1,4 @@
-package main
+package connectors
 
 import (
 	"context"
@@ -32,7 +32,7 @@ const toast = "(SELECT string_agg(md5(random()::text || g), '') FROM generate_se
 const accountTables = `CREATE SEQUENCE ids; CREATE TABLE accounts (id bigint PRIMARY KEY DEFAULT nextval('ids'), n int NOT NULL DEFAULT 0, notes text);
 	CREATE TABLE typed (LIKE accounts INCLUDING INDEXES); CREATE TABLE untyped (LIKE typed INCLUDING ALL); CREATE TABLE log (op text, key jsonb, n int);`
 
-// followRig returns a rig for the Go job of follow.go.
+// followRig returns a rig for the Go job of job/follow.go.
 func followRig(t *testing.T, c *harness.Cluster, shape string, env ...string) *rig {
 	command := harness.Command{Path: harness.Binary(t, harness.ConnectorsOperator), Env: append(env, "FOLLOW="+shape)}
 	r := &rig{t: t, shop: &shop{}, command: command, cluster: c, db: postgrestest.StartLogical(t)}

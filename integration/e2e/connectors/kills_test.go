@@ -1,4 +1,4 @@
-package main
+package connectors
 
 import (
 	"math/rand/v2"

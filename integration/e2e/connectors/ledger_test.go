@@ -1,4 +1,4 @@
-package main
+package connectors
 
 import (
 	"encoding/json"
@@ -19,6 +19,12 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
+type payment struct {
+	ID      int64 `json:"id"`
+	Account int64 `json:"account"`
+	Total   int64 `json:"total"`
+}
+
 var tallies = map[string]func(*testing.T) harness.Command{
 	"Go": func(t *testing.T) harness.Command {
 		return harness.Command{Path: harness.Binary(t, harness.ConnectorsOperator)}
@@ -30,7 +36,7 @@ var tallies = map[string]func(*testing.T) harness.Command{
 	"TypeScript": func(t *testing.T) harness.Command { return typescript(t, "tally") },
 }
 
-// tallyRig runs the job of tally.go between two ledgers.
+// tallyRig runs the job of job/tally.go between two ledgers.
 type tallyRig struct {
 	t        *testing.T
 	cluster  *harness.Cluster

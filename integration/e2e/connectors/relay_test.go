@@ -1,4 +1,4 @@
-package main
+package connectors
 
 import (
 	"fmt"
@@ -15,7 +15,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// relayRig runs the job of relay.go, or its equivalent in another language, between two topics of its own.
+// relayRig runs the job of job/relay.go, or its equivalent in another language, between two topics of its own.
 type relayRig struct {
 	t              *testing.T
 	kafka          *kafka.Cluster

@@ -126,7 +126,7 @@ func (p *poller) run(t *testing.T, job string, clients []*holdfast.QueryClient) 
 
 // F13, F14, F16: through kills of programs, hosts and leaders, and through rescales, every query is answered and no counter falls.
 func TestQueries_CounterNeverFalls(t *testing.T) {
-	const kills = 20
+	kills := harness.Kills()
 	r := newRig(t, harness.Options{SessionTimeout: 2 * time.Second})
 	binary, err := os.Executable()
 	require.NoError(t, err)

@@ -1,4 +1,4 @@
-// Command connectors is the short job in Go. The tests of this package run it, and its equivalent in each other language, while they
+// Command job is the short job in Go. The tests of the parent package run it, and its equivalent in each other language, while they
 // kill programs, nodes and the database. It numbers the orders of each customer, and writes them to a table and to Parquet files.
 // With the variable COPIES it is the job of copies.go instead, with CONNECTOR the job of tally.go, with FOLLOW that of follow.go,
 // with SALES that of bestsellers.go, and with RELAY_FROM that of relay.go. QUERY_OVER selects a job of queries.go.
