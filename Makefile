@@ -9,9 +9,9 @@ MAKEFLAGS += --no-print-directory
 .DELETE_ON_ERROR:
 
 # Everything is compiled with one set of flags, so builds, tests, the linter and other checkouts share one cache. Tests are built like
-# releases: with cgo, Pebble allocates and compresses differently.
+# releases: with cgo, Pebble allocates and compresses differently. Data for debuggers would cost a sixth of the compiler's time.
 export CGO_ENABLED = 0
-export GOFLAGS := $(sort $(shell go env GOFLAGS 2>/dev/null) -trimpath)
+export GOFLAGS := $(sort $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=all=-dwarf=false -ldflags=-w)
 # The compiler spends a third of its time on collecting its own garbage, if it is let. The tests of clients/go need more than 1 GiB.
 COMPILE := GOGC=off GOMEMLIMIT=3GiB go
 BUILD := $(COMPILE) build -ldflags='-s -w'
@@ -54,9 +54,10 @@ build-bench: build ## the same, and holdfast-bench, which `holdfast bench` runs
 	$(BUILD) -o bin/ ./cmd/holdfast-bench
 
 # The targets up to `demo` are set-ups of scripts/suite.
+GO_PACKAGES ?= ./...
 .PHONY: compile
 compile:
-	$(COMPILE) list -export -test ./... >/dev/null
+	$(COMPILE) list -export -test $(GO_PACKAGES) >/dev/null
 
 .PHONY: build-programs
 build-programs: build-bench
@@ -303,11 +304,14 @@ bench-large-state: ## recovery, checkpoints and throughput with up to 12 GB of s
 ##@ Check
 
 .PHONY: lint
-lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results, users download few modules
+lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results
 	scripts/lint-go.sh $(TOOLS)/golangci-lint
 	git ls-files -z '*.go' | xargs -0 go run ./scripts/statements --
 	scripts/planted.sh check
 	scripts/figures.py --check
+
+.PHONY: check-modules
+check-modules: ## a user's program downloads few modules, and `go install` finds the commands
 	scripts/modules.sh
 
 .PHONY: lint-python

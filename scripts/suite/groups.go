@@ -24,7 +24,11 @@ var (
 	concurrentPackages = list("internal/engine/slot", "stateserver/stream", "stateserver/exchange", "raftstore")
 )
 
-const librdkafka = "clients/go/kafka/librdkafka"
+const (
+	librdkafka = "clients/go/kafka/librdkafka"
+	// timeTests run six jobs at once. In Python at parallelism 4 these overload two cores, so only a release has that case.
+	timeTests = "^TestTime_(EachRoleKilled|LastWindowCloses)$"
+)
 
 // groups has every test and check of the project. A test belongs to the first group that has it, so the special cases come before the
 // groups that take the rest of a package. Within a tier, jobs start in the order of this table: the most valuable first.
@@ -33,7 +37,7 @@ var groups = slices.Concat(manualGroups, releaseGroups, quickGroups, commitGroup
 var quickGroups = []group{
 	{
 		name: "generated", tier: quick, packages: list("integration/generated"), tests: "^TestGenerated_",
-		needs: slices.Concat(list("postgres", "formats"), clients),
+		needs: slices.Concat(list("interpreter", "postgres", "formats"), clients),
 	},
 	{
 		name: "compat", tier: quick, packages: list("compat/stores"), tests: "^Test(Connectors|Stores|Contexts)($|_Are)", lock: "compat",
@@ -61,17 +65,20 @@ var quickGroups = []group{
 	},
 }
 
+// commitGroups has variants with inputs. Their tests also run in the rotation, whatever has changed.
 var commitGroups = []group{
-	{name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres")},
+	{
+		name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, variant: true, needs: list("postgres"),
+		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")),
+	},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated|Shop)_", needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
 		needs: slices.Concat(list("programs", "last release", "postgres"), clients),
 	},
-	// These tests also run in the rotation, whatever has changed.
 	{
 		name: "unit", tier: everyCommit, packages: postgresPackages, whole: true, variant: true, flags: list("-short", "-parallel=4"),
-		needs: list("postgres"), inputs: list("stateserver/connector", "internal/rows", "internal/sql", "go.mod"),
+		needs: list("postgres"), inputs: sqlInputs,
 	},
 	{
 		name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go", "python"),
@@ -85,7 +92,6 @@ var commitGroups = []group{
 		name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"),
 		subtests: list("go", "python", "java", "typescript"), needs: cluster,
 	},
-	// The manual's commands also run in the rotation, whatever has changed.
 	{
 		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_CommandsWork$", variant: true,
 		needs: cluster, inputs: list("README.md", "docs", "cmd", "integration/e2e/testdata"),
@@ -106,17 +112,26 @@ var commitGroups = []group{
 		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
 	},
 	{name: "model", tier: everyCommit, command: "make model", inputs: list("docs/internals/model")},
-	{name: "site", tier: everyCommit, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
+	{
+		name: "site", tier: everyCommit, command: "make site", variant: true, needs: slices.Concat(list("compile"), clients),
+		inputs: slices.Concat(clientInputs, list("site", "cmd", "CHANGELOG.md", "CONTRIBUTING.md")),
+	},
+	{name: "modules", tier: everyCommit, command: "make check-modules", variant: true, inputs: list("go.mod", "clients/go", "scripts/modules.txt")},
 	{
 		name: "alerts", tier: everyCommit, command: "make check-alerts",
 		inputs: list("docs/alerts.yaml", "stateserver/daemon/testdata", "scripts/promtool.sh"),
 	},
 }
 
+var sqlInputs = list("stateserver/connector", "internal/rows", "internal/sql", "go.mod")
+
 // clientInputs are what the own tests of the clients read. They start no node.
 var clientInputs = list("clients", "proto", "compat", "docs", "examples", "internal/rows", "README.md")
 
 var rotationGroups = []group{
+	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres")},
+	{name: "site", tier: rotation, part: 5, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
+	{name: "modules", tier: rotation, part: 5, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
 	{
 		name: "conformance", tier: rotation, packages: list("clients/conformance/semantics"),
@@ -140,12 +155,17 @@ var rotationGroups = []group{
 	},
 	{
 		name: "e2e", tier: rotation, part: 7, packages: list("integration/e2e", "integration/e2e/chaos"),
-		tests: "CrashPoints|Expect_|_Zombies", needs: list("programs", "kafka"),
+		tests: "CrashPoints|Expect_|_Zombies", needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_CRASHPOINTS=1"),
 	},
-	// These keep both cores busy by themselves, and take several times as long if they run side by side. Each joins a light part.
-	{name: "e2e", tier: rotation, part: 6, packages: list("integration/e2e/chaos"), tests: "^TestTime_EachRoleKilled$", needs: cluster, lock: "cores"},
-	{name: "e2e", tier: rotation, part: 2, packages: list("integration/e2e/chaos"), tests: "^TestTime_LastWindowCloses$", needs: cluster, lock: "cores"},
-	{name: "e2e", tier: rotation, part: 5, packages: list("integration/e2e"), tests: "^TestTutorial_EveryStep$", needs: cluster, lock: "cores"},
+	// These keep both cores busy by themselves, and take several times as long if they run side by side.
+	{
+		name: "e2e", tier: rotation, packages: list("integration/e2e/chaos"), tests: timeTests, variant: true,
+		subtests: list("go_1", "go_4", "python_1"), needs: cluster, lock: "cores",
+	},
+	{
+		name: "e2e", tier: rotation, packages: list("integration/e2e", "integration/e2e/connectors"), needs: cluster,
+		tests: "^Test(Tutorial_EveryStep|Connectors_RowsAreWrittenOnceThroughKills)$", subtests: list("Go", "Python", "Java", "TypeScript"),
+	},
 	{
 		name: "e2e", tier: rotation, packages: list("integration/e2e/brokers"), tests: "^TestBrokers_Matrix$",
 		subtests: list("Oldest", "Newest"), needs: cluster,
@@ -156,11 +176,11 @@ var rotationGroups = []group{
 	{name: "e2e", tier: rotation, packages: list("integration/e2e/..."), needs: cluster},
 
 	{
-		name: "librdkafka", tier: rotation, part: 4, packages: list(librdkafka), whole: true,
+		name: "librdkafka", tier: rotation, part: 6, packages: list(librdkafka), whole: true,
 		goTest: list("scripts/with-librdkafka.sh", "go", "test"), tags: list("cgo"),
 	},
 	{
-		name: "librdkafka", tier: rotation, part: 4, packages: list("clients/go/kafka"), tests: "Source|Reader|Spec|Sink|Engine", variant: true,
+		name: "librdkafka", tier: rotation, part: 6, packages: list("clients/go/kafka"), tests: "Source|Reader|Spec|Sink|Engine", variant: true,
 		goTest: list("scripts/with-librdkafka.sh", "go", "test"), env: list("HOLDFAST_KAFKA_ENGINE=librdkafka"), flags: list("-parallel=4"),
 	},
 	{
@@ -182,11 +202,7 @@ var rotationGroups = []group{
 		flags: list("-race", "-short", "-parallel=4"), goTest: withCgo,
 	},
 	{name: "debezium", tier: rotation, part: 6, packages: list("integration/debezium"), needs: list("kafka", "postgres", "debezium")},
-	{name: "registry", tier: rotation, part: 7, packages: list("integration/apicurio"), needs: list("apicurio", "formats")},
-	{
-		name: "postgres", tier: rotation, part: 8, packages: list("stateserver/connector/postgres/pgsource"), whole: true, variant: true,
-		goTest: newestPostgres, flags: list("-count=1", "-parallel=4"),
-	},
+	{name: "registry", tier: rotation, part: 5, packages: list("integration/apicurio"), needs: list("apicurio", "formats")},
 	{
 		name: "postgres", tier: rotation, part: 8, packages: list("integration/e2e/connectors"), tests: "^TestFollow_Application", variant: true,
 		needs: cluster, goTest: newestPostgres,
@@ -219,6 +235,11 @@ var releaseGroups = []group{
 	{
 		name: "languages", tier: release, packages: list("integration/e2e/languages"), tests: "^Test(LanguageKills_|ThreeLanguages_|OnNodes_ANewVersion)", needs: cluster, limit: longRun,
 		env: list("HOLDFAST_TEST_LANGUAGES=1", "HOLDFAST_TEST_KILLS=20", "HOLDFAST_TEST_RECORDS=100000"),
+	},
+	{name: "time", tier: release, packages: list("integration/e2e/chaos"), tests: timeTests, needs: cluster, lock: "cores", limit: longRun},
+	{
+		name: "queries", tier: release, packages: list("integration/e2e/queries"), tests: "^TestQueries_CounterNeverFalls$", variant: true,
+		needs: cluster, env: list("HOLDFAST_TEST_KILLS=20"),
 	},
 	{
 		name: "first-release", tier: release, packages: list("integration/e2e"), tests: "^TestProcess_UpgradeFromRelease$",
@@ -263,6 +284,10 @@ var releaseGroups = []group{
 	{
 		name: "postgres", tier: release, packages: list("integration/e2e/connectors"), tests: "^TestFollow_(Copies|Keeps|Life)",
 		variant: true, needs: cluster, goTest: newestPostgres,
+	},
+	{
+		name: "postgres", tier: release, packages: list("stateserver/connector/postgres/pgsource"), whole: true, variant: true,
+		goTest: newestPostgres, flags: list("-count=1", "-parallel=4"),
 	},
 	{
 		name: "installations", tier: release, packages: list("integration/e2e"), tests: "^Test(Tutorial_Installations|Java_QuickStart)$",

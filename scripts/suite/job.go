@@ -132,6 +132,21 @@ func (j *job) packages() []string {
 	return slices.Compact(packages)
 }
 
+// packagesToCompile returns the packages that the jobs test with the usual flags. A command that needs any package needs all.
+func packagesToCompile(jobs []*job) []string {
+	packages := []string{"./cmd/holdfastd"}
+	for _, j := range jobs {
+		switch g := j.group; {
+		case g.command != "" && slices.Contains(g.needs, "compile"):
+			return []string{"./..."}
+		case g.command == "" && g.goTest == nil && g.tags == nil:
+			packages = append(packages, j.packages()...)
+		}
+	}
+	slices.Sort(packages)
+	return slices.Compact(packages)
+}
+
 // pattern returns the argument of -run.
 func (j *job) pattern(user testFlags) string {
 	var names []string

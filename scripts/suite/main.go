@@ -93,6 +93,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	r.packages = packagesToCompile(jobs)
 	tasks := tasksOf(jobs, r)
 	fmt.Printf("%d set-ups and %d jobs. Their output is in %s.\n", len(tasks)-len(jobs), len(jobs), r.logs)
 	p := newProgress(os.Stdout, tasks)

@@ -9,8 +9,8 @@ import (
 
 // Budgets of verify, in recorded seconds.
 const (
-	affectedSeconds  = 120
-	underLoadSeconds = 40
+	affectedSeconds  = 60
+	underLoadSeconds = 20
 )
 
 // lastTiers has the commands, each with the last tier that it runs whole.
@@ -60,7 +60,7 @@ func named(all []entry, names []string) ([]entry, error) {
 	}), nil
 }
 
-// withoutShortRuns drops the run of a package with -short if the package also runs at full length.
+// withoutShortRuns drops the variant of a package or a command, such as a run with -short, if the original runs too.
 func withoutShortRuns(entries []entry) []entry {
 	return filter(entries, func(e entry) bool {
 		isFullRun := func(other entry) bool {

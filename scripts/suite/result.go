@@ -46,7 +46,7 @@ func (r *result) judge(j *job, reported outcomes) {
 	for _, e := range j.entries {
 		o := reported[testID{e.dir, e.testName()}]
 		if o != nil && o.action == "pass" && !j.underLoad {
-			r.seconds[e.key()] = o.seconds
+			r.seconds[e.key()] = reported.seconds(testID{e.dir, e.testName()})
 		}
 	}
 }

@@ -23,7 +23,9 @@ type runner struct {
 	logs   string
 	// scratch is a directory for test binaries and the data of servers.
 	scratch string
-	started atomic.Int32
+	// packages are compiled before the first test.
+	packages []string
+	started  atomic.Int32
 
 	mu sync.Mutex
 	// addresses has the variable that each server has set, by the name of its set-up.
@@ -75,7 +77,7 @@ func (r *runner) runJob(ctx context.Context, j *job) result {
 		r.execute(ctx, &res, process{args: append([]string{"nice"}, args...), env: r.env(j.group), limit: j.limit()}, nil)
 		if len(res.failures) == 0 {
 			res.passed = 1
-			res.seconds = map[string]float64{j.group.name: res.wall.Seconds()}
+			res.seconds = map[string]float64{j.entries[0].key(): res.wall.Seconds()}
 		}
 	} else {
 		// Go's own limit comes first, because it prints the goroutines. It does not include compiling.
@@ -129,7 +131,8 @@ func (r *runner) runSetUp(ctx context.Context, name string) result {
 	}
 	r.mu.Unlock()
 	var printed bytes.Buffer
-	p := process{args: []string{"bash", "-euo", "pipefail", "-c", s.command}, env: []string{"SCRATCH=" + r.scratch}, limit: 45 * time.Minute}
+	env := []string{"SCRATCH=" + r.scratch, "GO_PACKAGES=" + strings.Join(r.packages, " ")}
+	p := process{args: []string{"bash", "-euo", "pipefail", "-c", s.command}, env: env, limit: 45 * time.Minute}
 	r.execute(ctx, &res, p, func(stdout io.Reader, log io.Writer) {
 		_, _ = io.Copy(io.MultiWriter(&printed, log), stdout) // a server without an address fails its tests
 	})

@@ -2,7 +2,8 @@ package main
 
 // setUp is something that jobs need first: a build, an installation, or a server that all jobs share.
 type setUp struct {
-	// command is a line for bash. $SCRATCH is a directory that is removed after the run.
+	// command is a line for bash. $SCRATCH is a directory that is removed after the run, and $GO_PACKAGES has the packages that the
+	// jobs need compiled.
 	command string
 	needs   []string
 	// env is for the jobs that need the set-up. $PWD is the top of the repository.
@@ -20,17 +21,18 @@ var setUps = map[string]setUp{
 		command: "make build-programs", needs: []string{"compile"},
 		env: []string{"HOLDFAST_TEST_BIN=$PWD/bin"}, sources: []string{"cmd/holdfast", "cmd/holdfastd"},
 	},
-	"python":     {command: "make venv-python", sources: []string{"clients/python"}},
-	"java":       {command: "make -C clients/java build", sources: []string{"clients/java"}},
-	"typescript": {command: "make -C clients/typescript build", sources: []string{"clients/typescript"}},
-	"recipes":    {command: "make -C examples", needs: []string{"python", "java", "typescript"}, sources: []string{"examples"}},
-	"formats":    {command: "make venv-formats"},
-	"postgres":   {command: "make postgres"},
-	"buf":        {command: "make build/tools/buf"},
-	"linter":     {command: "make build/tools/golangci-lint"},
-	"browser":    {command: "integration/e2e/console/install.sh"},
-	"debezium":   {command: "integration/debezium/debezium.sh"},
-	"apicurio":   {command: "integration/apicurio/apicurio.sh", env: []string{"HOLDFAST_TEST_APICURIO=1"}},
+	"interpreter": {command: "make compile GO_PACKAGES=./integration/generated/interpreters/go", needs: []string{"compile"}},
+	"python":      {command: "make venv-python", sources: []string{"clients/python"}},
+	"java":        {command: "make -C clients/java build", sources: []string{"clients/java"}},
+	"typescript":  {command: "make -C clients/typescript build", sources: []string{"clients/typescript"}},
+	"recipes":     {command: "make -C examples", needs: []string{"python", "java", "typescript"}, sources: []string{"examples"}},
+	"formats":     {command: "make venv-formats"},
+	"postgres":    {command: "make postgres"},
+	"buf":         {command: "make build/tools/buf"},
+	"linter":      {command: "make build/tools/golangci-lint"},
+	"browser":     {command: "integration/e2e/console/install.sh"},
+	"debezium":    {command: "integration/debezium/debezium.sh"},
+	"apicurio":    {command: "integration/apicurio/apicurio.sh", env: []string{"HOLDFAST_TEST_APICURIO=1"}},
 
 	"next release":  {command: "make build-next", needs: []string{"compile"}},
 	"first release": {command: "make build-released", needs: []string{"compile"}},

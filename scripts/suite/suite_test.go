@@ -244,3 +244,10 @@ func TestRunner_AFailedCommandFailsWithItsOutput(t *testing.T) {
 		t.Errorf("want one failure with the command's output, got %+v", res)
 	}
 }
+
+func TestSeconds_IncludeParallelSubtests(t *testing.T) {
+	all := outcomes{{"a", "TestA"}: {}, {"a", "TestA/x"}: {seconds: 3}, {"a", "TestA/x/y"}: {seconds: 2}, {"a", "TestA/z"}: {seconds: 4}}
+	if got := all.seconds(testID{"a", "TestA"}); got != 7 {
+		t.Errorf("the test took %v s, want 7", got)
+	}
+}
