@@ -70,7 +70,8 @@ done < <(cut -f2,3 <<<"$selected" | sort -u |
 
 while IFS=$'\t' read -r bug package test message _; do
   begin=$SECONDS
-  if run "$bug" "$package" "$test" 20000; then
+  # Compiling takes longer than most of the tests, and a third less without inlining.
+  if run "$bug" "$package" "$test" 20000 -gcflags='-l -dwarf=false'; then
     printf '%-26s %-36s NOT CAUGHT  %3d s\n' "$bug" "$test" $((SECONDS - begin))
     bad=1
   elif ! grep -qF -- "$message" "$out" || ! grep -q '^--- FAIL\|^ *--- FAIL' "$out"; then
