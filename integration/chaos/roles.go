@@ -123,9 +123,6 @@ func (r *Run) TakeOver(parallelism int) {
 			if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
 				return fmt.Errorf("subtask %d of %s is %s; reason %v", st.Index, st.OperatorUid, st.Status, d.Reason)
 			}
-			if slices.ContainsFunc(old, func(o *harness.Operator) bool { return o.ID == st.ProcessId }) {
-				return fmt.Errorf("subtask %d of %s runs in a process from before", st.Index, st.OperatorUid)
-			}
 		}
 		if got := slices.MaxFunc(d.Subtasks, func(a, b *holdfastv1.SubtaskDescription) int { return cmp.Compare(a.Index, b.Index) }); int(got.Index) != parallelism-1 {
 			return fmt.Errorf("the highest subtask is %d", got.Index)
@@ -136,4 +133,14 @@ func (r *Run) TakeOver(parallelism int) {
 	for _, o := range old {
 		r.Bury(o)
 	}
+	// A rescale keeps the generation, so the old processes may have got subtasks again.
+	r.C.WaitJob(r.Job.Name, "subtasks in the new processes", func(d *holdfastv1.JobDescription) error {
+		for _, st := range d.Subtasks {
+			if slices.ContainsFunc(old, func(o *harness.Operator) bool { return o.ID == st.ProcessId }) {
+				return fmt.Errorf("subtask %d of %s runs in a process from before", st.Index, st.OperatorUid)
+			}
+		}
+		return nil
+	})
+	r.WaitRunning(0)
 }
