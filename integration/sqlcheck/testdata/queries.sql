@@ -52,6 +52,7 @@ SELECT id, row_number() OVER (ORDER BY id DESC) FROM a ORDER BY id DESC LIMIT 2 
 SELECT k, rank() OVER (ORDER BY count(*) DESC) AS place FROM a GROUP BY k ORDER BY place, k LIMIT 3;
 SELECT DISTINCT ON (k) k, id FROM a ORDER BY k, id DESC;
 -- All readers of a WITH query see the same rows, whichever those are.
+WITH x AS (SELECT id > 2 AS high, id <= 2 AS low FROM a LIMIT 2) SELECT high FROM x EXCEPT ALL SELECT NOT low FROM x;
 WITH x AS (SELECT a.id::text AS name, a.id FROM a, b LIMIT 6) SELECT name::int FROM x EXCEPT ALL SELECT id FROM x;
 WITH x AS (SELECT id::text AS name, id, row_number() OVER () AS r FROM a) SELECT name::int FROM x WHERE r <= 2 INTERSECT SELECT id FROM x WHERE r IN (3, 4, 5);
 -- Expressions that would fail for rows that the query removes.
