@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -143,9 +144,7 @@ func TestAgent_SilenceRemovesIt(t *testing.T) {
 
 // An agent that finds nobody says whom it tried, and joins when somebody is there.
 func TestAgent_KeepsTrying(t *testing.T) {
-	gone := startNode(t, nil)
-	nobody := gone.PeerAddress()
-	require.NoError(t, gone.Close())
+	nobody := testport.Free(t, 1)[0]
 	log := &lines{}
 	agent := startNode(t, func(c *Config) {
 		c.Name, c.Agent, c.Join, c.JoinAddresses = "a1", true, true, []string{nobody}

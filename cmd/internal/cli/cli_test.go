@@ -2,13 +2,13 @@ package cli
 
 import (
 	"encoding/json"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -73,12 +73,7 @@ func TestMain_ExitCodesAndSentences(t *testing.T) {
 }
 
 func TestMain_NobodyThere(t *testing.T) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	gone := &fakeNode{address: l.Addr().String()}
-	l.Close()
+	gone := &fakeNode{address: testport.Free(t, 1)[0]}
 	want := "holdfast: UNREACHABLE: no node answers at " + gone.address + " (from --address): nothing listens there; is a node running? --address or HOLDFAST_ADDRESS names the nodes\n"
 	// The second one would wait for an hour if something else were wrong.
 	for _, patience := range []string{"300ms", "1h"} {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -10,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -136,13 +136,10 @@ func TestLogs_OfProcessesThatRunStarted(t *testing.T) {
 	}
 }
 
-// nobody returns an address of this test at which nothing listens any more.
+// nobody returns an address of this test at which nothing listens.
 func nobody(t *testing.T) string {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	defer l.Close()
-	return l.Addr().String()
+	return testport.Free(t, 1)[0]
 }
 
 func TestLogs_Follow(t *testing.T) {

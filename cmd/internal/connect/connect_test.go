@@ -11,23 +11,12 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // patience is far above what a call may take where nothing listens.
 const patience = time.Hour
-
-// closed are addresses at which nothing listens.
-func closed(t *testing.T, n int) (out []string) {
-	t.Helper()
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		defer l.Close() // all at once: none is given out twice
-		out = append(out, l.Addr().String())
-	}
-	return out
-}
 
 func list(ctx context.Context, conn grpc.ClientConnInterface) error {
 	_, err := holdfastv1.NewJobServiceClient(conn).List(ctx, &holdfastv1.ListRequest{})
@@ -45,7 +34,7 @@ func mustOpen(t *testing.T, addresses ...string) *Cluster {
 // A call where nothing listens ends long before its patience does, with what to look
 // at.
 func TestDo_NothingListens(t *testing.T) {
-	addresses := closed(t, 2)
+	addresses := testport.Free(t, 2)
 	c := mustOpen(t, addresses...)
 	c.Origin = "from --address"
 	want := "no node answers at " + addresses[0] + ", " + addresses[1] + " (from --address): nothing listens there; is a node running? --address or HOLDFAST_ADDRESS names the nodes"
@@ -72,7 +61,7 @@ func (empty) List(context.Context, *holdfastv1.ListRequest) (*holdfastv1.ListRes
 
 // A node that is not back yet when the call begins is waited for.
 func TestDo_RidesThroughARestart(t *testing.T) {
-	address := closed(t, 1)[0]
+	address := testport.Free(t, 1)[0]
 	c := mustOpen(t, address)
 	rounds := 0
 	s := grpc.NewServer()
@@ -96,7 +85,7 @@ func TestDo_RidesThroughARestart(t *testing.T) {
 
 // One address that is silent, as behind a cut, is no refusal: it may answer.
 func TestRefusals_OneSilentAddressIsWaitedFor(t *testing.T) {
-	c := mustOpen(t, closed(t, 2)...)
+	c := mustOpen(t, testport.Free(t, 2)...)
 	var r refusals
 	c.doors[0].refused.Store(true)
 	if r.over(c) || !r.since.IsZero() {
