@@ -73,7 +73,7 @@ func survive(t *testing.T, seed uint64, count int) {
 	o.finish()
 }
 
-// keepPace slows the application down as the slowest job falls behind, so that the backlog of a busy machine stays short.
+// keepPace is a statement that delays a transaction. The further the slowest job is behind, the longer the delay, so the backlog stays short.
 const keepPace = `SELECT pg_sleep(least(1, (clock.tick - slowest.tick) / 300.0))
 	FROM clock, (SELECT max(tick) AS tick FROM observed GROUP BY job ORDER BY 1 LIMIT 1) slowest;`
 

@@ -46,7 +46,7 @@ type attempt struct {
 
 	// Input comes from the splits of a source, or on edges from other subtasks. `at` identifies the next record from the edges.
 	poller *poller
-	// `closed` is set once the source and the task have been told to close.
+	// The flag `closed` is set once the attempt has begun to close its source and its task.
 	closed bool
 	// `opened` is set once the poller has opened the source.
 	opened reading.OpenSource
