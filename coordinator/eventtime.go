@@ -59,6 +59,8 @@ type RestoredTime struct {
 	Joins map[string]*holdfastv1.OperatorDefinition
 	// JumpedTo is the time to which the watermark of the chain's own operators had jumped (rule T10).
 	JumpedTo int64
+	// OperatorWatermarks has the watermark that each window and join of the chain had reached, by uid (rule T7c).
+	OperatorWatermarks map[string]int64
 	// HasOwnTimers is set if a function of the job has event-time timers that follow the watermark.
 	HasOwnTimers bool
 	// OutputLags is set if rows may reach a sink any time after their watermark, as they do in and after a SQL query.
@@ -113,7 +115,27 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 			}
 		}
 	}
+	out.OperatorWatermarks = out.operatorWatermarks(ref)
 	return out
+}
+
+// operatorWatermarks computes the field OperatorWatermarks from the other fields.
+func (t *RestoredTime) operatorWatermarks(ref SubtaskRef) map[string]int64 {
+	watermarks := map[string]int64{}
+	for _, o := range ref.Job.Spec.Operators {
+		if !ClosesByEventTime(o) || !o.Definition.Withdraws || !slices.Contains(ref.Vertex.Chain, o.Uid) {
+			continue
+		}
+		reached := t.PassedWatermark
+		if fromRestore(ref.Job, ref.Subtask) {
+			reached, _ = passedTimes(ref.Job.Restore, []string{o.Uid})
+		}
+		reached = max(min(reached, t.Watermark), t.JumpedTo)
+		if reached != math.MinInt64 {
+			watermarks[o.Uid] = reached
+		}
+	}
+	return watermarks
 }
 
 // restoredTimes returns the earliest restored watermark and data time among the operators of a chain. `afterTimers` says that the

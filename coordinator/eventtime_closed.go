@@ -27,7 +27,7 @@ func (view *View) closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*ho
 		if timed {
 			closed.ThroughMs, closed.UnstampedThroughMs = givenUpThrough(j, times, o), unstampedThrough(j, o.Uid)
 		}
-		closed.JumpedToMs = jumpedTo(j, c, o.Uid)
+		closed.JumpedToMs = jumpedTo(j, c, o.Uid, o.Definition.Withdraws && ClosesByEventTime(o) && view.Has(feature.QuietJumps))
 		if timed || closed.EndedThroughMs != nil || closed.JumpedToMs != nil {
 			out = append(out, closed)
 		}
@@ -100,20 +100,29 @@ func endedThrough(j jobState, c *holdfastv1.Checkpoint, uid string) *int64 {
 }
 
 // jumpedTo returns the furthest jump of an operator's subtasks at a checkpoint, or nil. After a rescale it applies to all subtasks,
-// because a window that has fired has no event timer left.
-func jumpedTo(j jobState, c *holdfastv1.Checkpoint, uid string) (furthest *int64) {
+// because a window that has fired has no event timer left. With `leads`, it also counts as a jump if a subtask's watermark is ahead
+// of both its own data time and the slowest subtask (rule T7c).
+func jumpedTo(j jobState, c *holdfastv1.Checkpoint, uid string, leads bool) *int64 {
+	var jumps []int64
 	for _, v := range j.Vertices {
+		if !slices.Contains(v.Chain, uid) {
+			continue
+		}
+		least := LeastWatermark(c, v.OperatorUid)
 		for _, a := range c.GetAcks() {
-			t := a.Times
-			if t == nil || t.JumpedToMs == nil || a.OperatorUid != v.OperatorUid || !slices.Contains(v.Chain, uid) {
-				continue
-			}
-			if furthest == nil || *t.JumpedToMs > *furthest {
-				furthest = new(*t.JumpedToMs)
+			switch t := a.Times; {
+			case t == nil || a.OperatorUid != v.OperatorUid:
+			case t.JumpedToMs != nil:
+				jumps = append(jumps, *t.JumpedToMs)
+			case leads && t.WatermarkMs != nil && t.DataTimeMs != nil && *t.WatermarkMs > *least:
+				jumps = append(jumps, *t.WatermarkMs)
 			}
 		}
 	}
-	return furthest
+	if len(jumps) == 0 {
+		return nil
+	}
+	return new(slices.Max(jumps))
 }
 
 // restoredJump returns the jump in the snapshot that a subtask's attempt restores, or math.MinInt64.

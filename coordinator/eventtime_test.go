@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -152,5 +153,46 @@ func TestTime_OutputLagsInAJobWithSQL(t *testing.T) {
 	operators[0].Sql, operators[1].Sql = nil, operators[0].Sql
 	if l.M.RestoredTimeOf(1).OutputLags || !l.M.RestoredTimeOf(4).OutputLags {
 		t.Error("want OutputLags in a query, and not upstream of it")
+	}
+}
+
+// A window that has fired has no event timer left, so it would lose the values that it took for those of an open window.
+func TestTime_NoClosedWindowOpensAgain(t *testing.T) {
+	for name, test := range map[string]struct {
+		dataTime *int64
+		want     int64
+	}{
+		"the faster subtask has closed windows": {new(int64(500)), 1004},
+		"it has discarded all that it emitted":  {nil, 1003},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := NewLog(t)
+			spec := WideSpec(t)
+			spec.Operators[0].Watermarks = &holdfastv1.WatermarkStrategy{}
+			token := l.runningWide(spec)
+			n := l.timed(token)
+			l.Must(Lose(4, token))
+			l.Must(Assign("job", l.All(WideSubtasks)...))
+			j := l.M.byID["job"]
+			counter := slices.IndexFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == "counter" })
+			j.Spec.Operators[counter].Definition = &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN, Withdraws: true}
+			ackOf(remembered(j, n), 4).Times.DataTimeMs = test.dataTime
+			if got := l.M.RestoredTimeOf(3).OperatorWatermarks["counter"]; got != 1003 {
+				t.Errorf("after a restart the join is at %d, want 1003", got)
+			}
+
+			l.SetVersion(feature.QuietJumps.Version())
+			restore, problem := l.M.restoreOfJob(j, n)
+			if problem != nil {
+				t.Fatal(problem)
+			}
+			next := NewLog(t)
+			next.runningWide(spec)
+			next.M.byID["job"].Spec = j.Spec
+			next.M.byID["job"].Restore = restore
+			if got := next.M.RestoredTimeOf(3).OperatorWatermarks["counter"]; got != test.want {
+				t.Errorf("after a rescale the join is at %d, want %d", got, test.want)
+			}
+		})
 	}
 }

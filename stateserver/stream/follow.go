@@ -75,6 +75,7 @@ func assignmentOf(view *coordinator.View, subtask uint64) assignment {
 	a.unfinished = unfinishedStates(view.StatesOf(subtask))
 	if a.assign.GetEventTime() {
 		a.time = view.RestoredTimeOf(subtask)
+		a.assign.RestoredWatermarksMs = a.time.OperatorWatermarks
 	}
 	a.overdue = overdueFinder(view, subtask)
 	return a

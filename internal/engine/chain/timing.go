@@ -50,7 +50,8 @@ func (b *Builder) AddTiming(op *Operator) *Timing {
 	t.Timed = slot.Timed{Order: op.Node.Order, WaitsForTable: op.WaitsForTable, EndsWithWatermark: op.Node.hold() != nil, Held: op.Held, Lag: op.Lag}
 	op.Time = t
 	t.Definition = op.Node.Definition()
-	b.Runtime.AddTimed(&t.Timed)
+	t.OwnLag = op.Node.Flow.OwnLag
+	b.Runtime.AddTimed(&t.Timed, op.UID)
 	if flow := &op.Node.Flow; flow.TimeWait > 0 && !op.BuiltIn {
 		t.WaitForData(flow.Lag, flow.TimeWait)
 	}

@@ -134,6 +134,7 @@ func (r *Results) labelOf(result *Result) *slot.Label {
 	case r.canStamp(result.Time) && r.isProvisional(result):
 		s := r.nextStamp(result.Place)
 		s.Requested = r.isRequested(result)
+		r.op.Time.NewestStamped = max(r.op.Time.NewestStamped, result.Time)
 		return &slot.Label{Stamp: &s, Revision: result.Revision}
 	case !result.Revision:
 		return slot.Plain

@@ -160,7 +160,7 @@ func (t *timing) passEventTime(ctx context.Context, next *holdfastv1.Watermark, 
 // are to be revised.
 func (t *timing) passOperator(ctx context.Context, o *Timed, next *holdfastv1.Watermark, revise, inRun bool) error {
 	data := o.timers[DataTime]
-	first := next != nil && o.Watermark == math.MinInt64 // restored revisions need the time at which they were pending
+	first := next != nil && !o.begun // restored revisions need the time at which they were pending
 	fires := first && o.reach(next)
 	if data != nil && revise {
 		data.Reach(Earliest)

@@ -54,9 +54,14 @@ type Timed struct {
 	dataWait *dataWait
 	// Passed is the data time up to which all timers have fired.
 	Passed int64
-	// FinalThrough normally equals data time. While data time catches up, FinalThrough does not move, so that new results do not
-	// overtake held results.
+	// FinalThrough normally equals data time. If earlier results may be provisional, it moves only after the timers have fired, so
+	// that new results do not overtake those.
 	FinalThrough int64
+	// OwnLag is how long after its timestamp a result of the operator may change. NewestStamped is the highest timestamp that a
+	// provisional result may have.
+	OwnLag, NewestStamped int64
+	// begun is set once the attempt's first watermark has reached the operator.
+	begun bool
 	// EndsWithWatermark is set if data time always ends when the watermark does.
 	EndsWithWatermark bool
 	// Definition is nil unless the operator is a window, a join or a built-in operator.
@@ -72,8 +77,12 @@ type Timed struct {
 }
 
 // AddTimed registers an operator that uses watermarks or timers. Call AddTimed while the task is being created.
-func (rt *Runtime) AddTimed(o *Timed) {
+func (rt *Runtime) AddTimed(o *Timed, operatorUID string) {
 	o.rt, o.Watermark, o.DataTime = rt, math.MinInt64, math.MinInt64
+	if restored, known := rt.a.assign.GetRestoredWatermarksMs()[operatorUID]; known {
+		o.Watermark = restored
+	}
+	o.NewestStamped = o.Watermark
 	o.firedThrough, o.JoinDataTime = math.MinInt64, math.MinInt64
 	o.Passed, o.FinalThrough = math.MinInt64, math.MinInt64
 	rt.a.time.operators = append(rt.a.time.operators, o)
@@ -129,9 +138,9 @@ func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 	if o.dataWait != nil {
 		watermark = o.dataWait.watermarkOf(w, o.rt.ProcessingTime())
 	}
-	assign, rises := o.rt.a.assign, watermark > o.Watermark
-	lagged := o.DataTime < o.Watermark || o.Watermark == math.MinInt64 && assign.GetRestoredCheckpointId() != 0
-	o.Watermark = watermark
+	assign, lagged := o.rt.a.assign, o.mayHaveProvisionalResults()
+	rises := watermark > o.Watermark || !o.begun && watermark > math.MinInt64
+	o.Watermark, o.begun = watermark, watermark > math.MinInt64
 	o.DataTime = max(o.DataTime, o.dataTimeOf(w))
 	o.keepJoin(w)
 	if !lagged {
@@ -150,6 +159,14 @@ func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 		o.timers[EventTime].Reach(until)
 	}
 	return rises || !assign.GetStrictTime()
+}
+
+// mayHaveProvisionalResults reports whether consumers may still keep some results of the operator apart.
+func (o *Timed) mayHaveProvisionalResults() bool {
+	if !o.begun {
+		return o.rt.a.assign.GetRestoredCheckpointId() != 0
+	}
+	return o.DataTime < o.Watermark || o.NewestStamped > max(o.DataTime, math.MinInt64+o.OwnLag)-o.OwnLag
 }
 
 // dataTimeOf returns the data time that a watermark gives the operator.

@@ -2094,8 +2094,11 @@ type Assign struct {
 	Withdrawals bool `protobuf:"varint,80,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
 	// If `withdrawals` is set: the maximum size in bytes of one state of the subtask. 0 means no limit.
 	MaxStateBytes uint64 `protobuf:"varint,81,opt,name=max_state_bytes,json=maxStateBytes,proto3" json:"max_state_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// If `withdrawals` is set: the watermark that each window and join of the chain had reached in the restored snapshot,
+	// by uid. It applies until the first Watermark reaches the operator (docs/internals/protocol.md, 15.5).
+	RestoredWatermarksMs map[string]int64 `protobuf:"bytes,82,rep,name=restored_watermarks_ms,json=restoredWatermarksMs,proto3" json:"restored_watermarks_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"zigzag64,2,opt,name=value"`
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Assign) Reset() {
@@ -2364,6 +2367,13 @@ func (x *Assign) GetMaxStateBytes() uint64 {
 		return x.MaxStateBytes
 	}
 	return 0
+}
+
+func (x *Assign) GetRestoredWatermarksMs() map[string]int64 {
+	if x != nil {
+		return x.RestoredWatermarksMs
+	}
+	return nil
 }
 
 // ClosedWindows says which windows of an operator have been discarded permanently, regardless of its current allowed
@@ -5575,7 +5585,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12)\n" +
 	"\x10backpressured_ms\x18\x03 \x01(\x04R\x0fbackpressuredMs\"+\n" +
 	"\rHeartbeatEcho\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\xda\v\n" +
+	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x88\r\n" +
 	"\x06Assign\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12!\n" +
@@ -5615,7 +5625,11 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x0ereads_in_order\x18K \x01(\bR\freadsInOrder\x121\n" +
 	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\x12 \n" +
 	"\vwithdrawals\x18P \x01(\bR\vwithdrawals\x12&\n" +
-	"\x0fmax_state_bytes\x18Q \x01(\x04R\rmaxStateBytesB\x1a\n" +
+	"\x0fmax_state_bytes\x18Q \x01(\x04R\rmaxStateBytes\x12c\n" +
+	"\x16restored_watermarks_ms\x18R \x03(\v2-.holdfast.v1.Assign.RestoredWatermarksMsEntryR\x14restoredWatermarksMs\x1aG\n" +
+	"\x19RestoredWatermarksMsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\x12R\x05value:\x028\x01B\x1a\n" +
 	"\x18_max_out_of_orderness_ms\"\x9d\x02\n" +
 	"\rClosedWindows\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
@@ -5908,7 +5922,7 @@ func file_holdfast_v1_operator_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_operator_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 58)
+var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
 var file_holdfast_v1_operator_proto_goTypes = []any{
 	(FlushOp)(0),                  // 0: holdfast.v1.FlushOp
 	(FailureClass)(0),             // 1: holdfast.v1.FailureClass
@@ -5970,22 +5984,23 @@ var file_holdfast_v1_operator_proto_goTypes = []any{
 	(*SplitTime)(nil),             // 57: holdfast.v1.SplitTime
 	(*Watermark)(nil),             // 58: holdfast.v1.Watermark
 	(*WatermarkPassed)(nil),       // 59: holdfast.v1.WatermarkPassed
-	(*Process)(nil),               // 60: holdfast.v1.Process
-	(*Limits)(nil),                // 61: holdfast.v1.Limits
-	(*SeekTarget)(nil),            // 62: holdfast.v1.SeekTarget
-	(*Error)(nil),                 // 63: holdfast.v1.Error
-	(*RecordSample)(nil),          // 64: holdfast.v1.RecordSample
-	(*LogLine)(nil),               // 65: holdfast.v1.LogLine
-	(*OperatorTotals)(nil),        // 66: holdfast.v1.OperatorTotals
-	(*FunctionTime)(nil),          // 67: holdfast.v1.FunctionTime
-	(*Metric)(nil),                // 68: holdfast.v1.Metric
-	(*KeyType)(nil),               // 69: holdfast.v1.KeyType
-	(*Reading)(nil),               // 70: holdfast.v1.Reading
-	(Partitioning)(0),             // 71: holdfast.v1.Partitioning
-	(CheckpointKind)(0),           // 72: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),              // 73: holdfast.v1.BarrierThen
-	(*Position)(nil),              // 74: holdfast.v1.Position
-	(JobStatus)(0),                // 75: holdfast.v1.JobStatus
+	nil,                           // 60: holdfast.v1.Assign.RestoredWatermarksMsEntry
+	(*Process)(nil),               // 61: holdfast.v1.Process
+	(*Limits)(nil),                // 62: holdfast.v1.Limits
+	(*SeekTarget)(nil),            // 63: holdfast.v1.SeekTarget
+	(*Error)(nil),                 // 64: holdfast.v1.Error
+	(*RecordSample)(nil),          // 65: holdfast.v1.RecordSample
+	(*LogLine)(nil),               // 66: holdfast.v1.LogLine
+	(*OperatorTotals)(nil),        // 67: holdfast.v1.OperatorTotals
+	(*FunctionTime)(nil),          // 68: holdfast.v1.FunctionTime
+	(*Metric)(nil),                // 69: holdfast.v1.Metric
+	(*KeyType)(nil),               // 70: holdfast.v1.KeyType
+	(*Reading)(nil),               // 71: holdfast.v1.Reading
+	(Partitioning)(0),             // 72: holdfast.v1.Partitioning
+	(CheckpointKind)(0),           // 73: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),              // 74: holdfast.v1.BarrierThen
+	(*Position)(nil),              // 75: holdfast.v1.Position
+	(JobStatus)(0),                // 76: holdfast.v1.JobStatus
 }
 var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	4,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
@@ -6024,69 +6039,70 @@ var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	58, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
 	13, // 34: holdfast.v1.HostMessage.peek:type_name -> holdfast.v1.Peek
 	5,  // 35: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
-	60, // 36: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
-	61, // 37: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
+	61, // 36: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
+	62, // 37: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
 	10, // 38: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
-	62, // 39: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
+	63, // 39: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
 	10, // 40: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
-	63, // 41: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
+	64, // 41: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
 	9,  // 42: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
 	10, // 43: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
 	15, // 44: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
 	14, // 45: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
-	64, // 46: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
-	65, // 47: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
+	65, // 46: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
+	66, // 47: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
 	16, // 48: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
-	66, // 49: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
-	67, // 50: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
-	68, // 51: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
+	67, // 49: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
+	68, // 50: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
+	69, // 51: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
 	10, // 52: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
 	24, // 53: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
 	23, // 54: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
 	14, // 55: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
 	20, // 56: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
 	20, // 57: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
-	69, // 58: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
+	70, // 58: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
 	19, // 59: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	70, // 60: holdfast.v1.Assign.readings:type_name -> holdfast.v1.Reading
-	71, // 61: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
-	22, // 62: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
-	27, // 63: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
-	28, // 64: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
-	30, // 65: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
-	31, // 66: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
-	33, // 67: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	37, // 68: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
-	37, // 69: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
-	39, // 70: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
-	38, // 71: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
-	40, // 72: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
-	72, // 73: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
-	73, // 74: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
-	74, // 75: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
-	22, // 76: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
-	63, // 77: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
-	69, // 78: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
-	66, // 79: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
-	63, // 80: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
-	63, // 81: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
-	63, // 82: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
-	75, // 83: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
-	63, // 84: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
-	63, // 85: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
-	1,  // 86: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
-	63, // 87: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
-	74, // 88: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
-	22, // 89: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
-	66, // 90: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
-	57, // 91: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 92: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 93: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	93, // [93:94] is the sub-list for method output_type
-	92, // [92:93] is the sub-list for method input_type
-	92, // [92:92] is the sub-list for extension type_name
-	92, // [92:92] is the sub-list for extension extendee
-	0,  // [0:92] is the sub-list for field type_name
+	71, // 60: holdfast.v1.Assign.readings:type_name -> holdfast.v1.Reading
+	60, // 61: holdfast.v1.Assign.restored_watermarks_ms:type_name -> holdfast.v1.Assign.RestoredWatermarksMsEntry
+	72, // 62: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
+	22, // 63: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
+	27, // 64: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
+	28, // 65: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
+	30, // 66: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
+	31, // 67: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
+	33, // 68: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	37, // 69: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
+	37, // 70: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
+	39, // 71: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
+	38, // 72: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
+	40, // 73: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
+	73, // 74: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
+	74, // 75: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
+	75, // 76: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
+	22, // 77: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
+	64, // 78: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
+	70, // 79: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
+	67, // 80: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
+	64, // 81: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
+	64, // 82: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
+	64, // 83: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
+	76, // 84: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
+	64, // 85: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
+	64, // 86: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
+	1,  // 87: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
+	64, // 88: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
+	75, // 89: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
+	22, // 90: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
+	67, // 91: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
+	57, // 92: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
+	2,  // 93: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 94: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	94, // [94:95] is the sub-list for method output_type
+	93, // [93:94] is the sub-list for method input_type
+	93, // [93:93] is the sub-list for extension type_name
+	93, // [93:93] is the sub-list for extension extendee
+	0,  // [0:93] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }
@@ -6158,7 +6174,7 @@ func file_holdfast_v1_operator_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_operator_proto_rawDesc), len(file_holdfast_v1_operator_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   58,
+			NumMessages:   59,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -334,7 +334,14 @@ class HeartbeatEcho(_message.Message):
     def __init__(self, sequence: _Optional[int] = ...) -> None: ...
 
 class Assign(_message.Message):
-    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows", "reads_in_order", "readings", "withdrawals", "max_state_bytes")
+    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows", "reads_in_order", "readings", "withdrawals", "max_state_bytes", "restored_watermarks_ms")
+    class RestoredWatermarksMsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: int
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[int] = ...) -> None: ...
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     ATTEMPT_FIELD_NUMBER: _ClassVar[int]
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
@@ -369,6 +376,7 @@ class Assign(_message.Message):
     READINGS_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWALS_FIELD_NUMBER: _ClassVar[int]
     MAX_STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    RESTORED_WATERMARKS_MS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     attempt: int
     operator_uid: str
@@ -403,7 +411,8 @@ class Assign(_message.Message):
     readings: _containers.RepeatedCompositeFieldContainer[_job_pb2.Reading]
     withdrawals: bool
     max_state_bytes: int
-    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ...) -> None: ...
+    restored_watermarks_ms: _containers.ScalarMap[str, int]
+    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ..., restored_watermarks_ms: _Optional[_Mapping[str, int]] = ...) -> None: ...
 
 class ClosedWindows(_message.Message):
     __slots__ = ("operator_uid", "through_ms", "ended_through_ms", "unstamped_through_ms", "jumped_to_ms")

@@ -41,7 +41,9 @@ class OperatorTime:
         self.fired_through = BEGIN_OF_TIME  # the latest event timer that the final watermark has fired
         self.join_data_time = BEGIN_OF_TIME  # data time, or where the input ended; an as-of join keeps its rows from here on
         self.passed = BEGIN_OF_TIME  # the data time whose timers have all fired
-        self.final_through = BEGIN_OF_TIME  # data time, frozen while it catches up, so that new results do not overtake held ones
+        self.final_through = BEGIN_OF_TIME  # data time, frozen while timers fire whose results could overtake provisional ones
+        self.newest_stamped = BEGIN_OF_TIME  # the highest timestamp that a provisional result may have
+        self.has_begun = False  # the attempt's first watermark has reached it
         self._lag = 0  # how far its data time trails the subtask's, since upstream results may change
         self._ends_with_watermark = False
         self.loading = False  # it waits for its table, and none of its timers fires
@@ -61,13 +63,20 @@ class OperatorTime:
         """
         self._builtin, self.loading = True, function.waits_for_tables
         self.check_restored = function.check_restored
+        self.reached = self.newest_stamped = self._task.restored_watermarks.get(self._operator.uid, BEGIN_OF_TIME)
         if data_timers is not None:
             self.timers[DATA_TIME] = Timers(DATA_TIME, DATA_TIME, data_timers, self._task.copy)
             self._lag = function.data_time_lag
             self._ends_with_watermark = function.ends_with_watermark
 
+    def may_have_provisional_results(self) -> bool:
+        """Reports whether consumers may still keep some results of the operator apart."""
+        if not self.has_begun:
+            return self._task.is_restored
+        return self.data_time < max(self.reached, self.newest_stamped + self._operator.flow.own_lag)
+
     def move_data_time(self, watermark: int, data_time: int | None, lagged: bool) -> None:
-        """Adopts the times of the subtask. `lagged` says that the operator's data time was behind its watermark."""
+        """Adopts the times of the subtask. `lagged` says that earlier results may be provisional."""
         if data_time is None or DATA_TIME not in self.timers or self._ends_with_watermark and watermark == END_OF_TIME:
             data_time = watermark
         data_time = min(data_time, watermark)

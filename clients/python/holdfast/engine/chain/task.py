@@ -123,6 +123,7 @@ class Task:
         self.unstamped_through = {  # by operator, the time up to which earlier versions emitted unstamped results
             of.operator_uid: of.unstamped_through_ms for of in assign.closed_windows if of.HasField("unstamped_through_ms")
         }
+        self.restored_watermarks = dict(assign.restored_watermarks_ms)  # of windows and joins, until the first watermark comes
         self.envelope = OF_RECORD  # of the current value; only `send` and the start and end of a timer change it
         self.takes_shortcuts = True
         self.is_restored = assign.restored_checkpoint_id > 0

@@ -75,15 +75,17 @@ class Timekeeper:
         event_timers, data_timers = time.timers.get(EVENT_TIME), time.timers.get(DATA_TIME)
         if time.data_wait is not None:
             watermark = time.data_wait.watermark_of(watermark, data_time, task.copy.host_ms())
-        previous = time.reached
+        previous = time.reached if time.has_begun else BEGIN_OF_TIME
+        lagged = time.may_have_provisional_results()
         just_loaded = time.loading and not (tables_loading if task.has_data_time else watermark == BEGIN_OF_TIME)
-        if previous == BEGIN_OF_TIME:
+        if not time.has_begun:
+            time.has_begun = watermark > BEGIN_OF_TIME
             time.reached = watermark  # revisions that were pending at the checkpoint need to know which sessions are closed
         if data_timers is not None:
             self._revise(operator, data_timers)
         time.reached = max(previous, watermark)
         time.loading = time.loading and not just_loaded
-        time.move_data_time(watermark, data_time, time.data_time < previous or previous == BEGIN_OF_TIME and task.is_restored)
+        time.move_data_time(watermark, data_time, lagged)
         if time.loading:
             return
         if event_timers is not None and (just_loaded or watermark > previous or not task.strict):
@@ -107,7 +109,7 @@ class Timekeeper:
             self._revise(operator, timers)
 
     def _revise(self, operator: Operator, timers: Timers) -> None:
-        if operator.time.reached > BEGIN_OF_TIME and (timers.has_due() or timers.next <= PENDING):
+        if operator.time.has_begun and (timers.has_due() or timers.next <= PENDING):
             self._fire(operator, timers, PENDING)
 
     def check_restored(self) -> None:

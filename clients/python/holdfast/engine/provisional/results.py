@@ -96,7 +96,9 @@ class Results:
         else:
             is_provisional = reason is not CERTAIN
         if is_provisional and result.time > self._unstamped_through:
-            requested = reason is EARLY or self._allows_several and result.time <= self._operator.time.data_time
+            time = self._operator.time
+            time.newest_stamped = max(time.newest_stamped, result.time)
+            requested = reason is EARLY or self._allows_several and result.time <= time.data_time
             return Label(Stamp(self._origin_of(result.place), self._task.copy.arrival(), requested), result.revision)
         if not result.revision:
             return PLAIN
