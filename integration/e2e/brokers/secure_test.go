@@ -25,6 +25,7 @@ import (
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 )
 
@@ -72,10 +73,8 @@ func start(t *testing.T, version string) *secured {
 // startRealm has Kerberos for the broker and both principals.
 func (k *secured) startRealm() {
 	k.t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	_, port, err := net.SplitHostPort(testport.Free(k.t, 1)[0])
 	require.NoError(k.t, err)
-	port := strconv.Itoa(l.Addr().(*net.TCPAddr).Port)
-	l.Close()
 	k.kdc("up", "--port", port, "kafka/127.0.0.1", program, nodes)
 	harness.Guard(k.t, filepath.Join(k.realm, "pid"), "krb5kdc")
 	k.t.Cleanup(func() { k.kdc("down") })

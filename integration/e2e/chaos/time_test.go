@@ -3,6 +3,7 @@ package chaos
 import (
 	"fmt"
 	"math"
+	"slices"
 	"testing"
 	"time"
 
@@ -105,25 +106,40 @@ func TestTime_ContinuesInAnotherLanguage(t *testing.T) {
 	judge(t, through, runs)
 }
 
-// eachKind calls a test for each language, in one chain and behind an exchange; begin starts a program of each shape.
-func eachKind(t *testing.T, test func(t *testing.T, feed *eventtime.Feed, begin func(change func(*eventtime.Run)) []*eventtime.Run)) {
+// timeTest is a test for eachKind. begin starts the programs.
+type timeTest func(t *testing.T, feed *eventtime.Feed, begin func(change func(*eventtime.Run)) []*eventtime.Run)
+
+// eachKind calls a test with a program of each shape, for each language, in one chain and behind an exchange.
+func eachKind(t *testing.T, test timeTest) {
+	shapes := harness.Shapes(program.Shapes())
 	for _, language := range eventtime.Languages() {
 		for _, parallelism := range []int{1, 4} {
 			t.Run(fmt.Sprintf("%s_%d", language, parallelism), func(t *testing.T) {
-				c, k := harness.Processes(t, harness.Options{SessionTimeout: chaos.Session}), kafka.Shared(t)
-				feed := eventtime.NewFeed(t, k, harness.Seed(), 4)
-				test(t, feed, func(change func(*eventtime.Run)) (runs []*eventtime.Run) {
-					for _, shape := range harness.Shapes(program.Shapes()) {
-						r := eventtime.NewRun(t, c, k, feed, shape, language)
-						change(r)
-						r.Begin(parallelism)
-						runs = append(runs, r)
-					}
-					return runs
-				})
+				together := len(shapes)
+				if language == "python" && parallelism > 1 { // more of these starve the nodes on two cores, until no leader lasts
+					together = 2
+				}
+				for some := range slices.Chunk(shapes, together) {
+					t.Run("from_"+string(some[0]), func(t *testing.T) { test.run(t, some, language, parallelism) })
+				}
 			})
 		}
 	}
+}
+
+// run runs the test on a new cluster.
+func (test timeTest) run(t *testing.T, shapes []program.Shape, language string, parallelism int) {
+	c, k := harness.Processes(t, harness.Options{SessionTimeout: chaos.Session}), kafka.Shared(t)
+	feed := eventtime.NewFeed(t, k, harness.Seed(), 4)
+	test(t, feed, func(change func(*eventtime.Run)) (runs []*eventtime.Run) {
+		for _, shape := range shapes {
+			r := eventtime.NewRun(t, c, k, feed, shape, language)
+			change(r)
+			r.Begin(parallelism)
+			runs = append(runs, r)
+		}
+		return runs
+	})
 }
 
 // judge compares the results of programs.
