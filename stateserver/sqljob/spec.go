@@ -55,7 +55,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 	}
 	if states > coordinator.MaxStates {
 		return nil, refusal.At(-1, "54001", "the plan needs %d states, and a job may have at most %d", states, coordinator.MaxStates).
-			WithHint("a join takes four to six; divide the script into several jobs")
+			WithHint("a join takes six to eight; divide the script into several jobs")
 	}
 	return r, nil
 }

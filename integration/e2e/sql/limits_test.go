@@ -130,6 +130,6 @@ func TestManyJoins_TheRefusalSaysWhatToDo(t *testing.T) {
 	for i := range 65 {
 		fmt.Fprintf(&script, "CREATE MATERIALIZED VIEW v%d AS SELECT a.id FROM sales a JOIN sales b ON b.id = a.shop + %[1]d;", i)
 	}
-	r.refuses("a join takes four to six; divide the script into several jobs", r.command("many", script.String())...)
+	r.refuses("a join takes six to eight; divide the script into several jobs", r.command("many", script.String())...)
 	expectNothingLeft(t, r.db)
 }
