@@ -24,7 +24,7 @@ func (s *Source) DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) 
 		return !slices.ContainsFunc(connectionProperties, func(begin string) bool { return strings.HasPrefix(name, begin) })
 	})
 	p["message.max.bytes"] = letterBytes
-	if s.onNodes && slices.ContainsFunc(slices.Collect(maps.Values(p)), func(v string) bool { return strings.HasPrefix(v, "${") }) {
+	if s.onNodes && slices.ContainsFunc(slices.Collect(maps.Values(p)), isReference) {
 		delete(p, engineProperty)
 		guarantee = sink.ExactlyOnce // only the nodes have the secret
 	}

@@ -84,7 +84,7 @@ func (s *NodeSource) Step() *simplev1.Step {
 // ReadableHere reports whether the program can read a record of the source again, for a dead letter.
 func (s *NodeSource) ReadableHere() bool {
 	values := slices.Collect(maps.Values(s.Step().GetKafkaSource().GetProperties()))
-	return !s.rows && !slices.ContainsFunc(values, func(v string) bool { return strings.HasPrefix(v, "${") })
+	return !s.rows && !slices.ContainsFunc(values, func(v string) bool { return strings.Contains(v, "${") })
 }
 
 // Timestamp returns the timestamp that the program assigns to a record from the node. ok is false if user code fails. The code will
