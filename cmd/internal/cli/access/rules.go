@@ -227,7 +227,8 @@ func (a *Commands) rulesGrantCommand() *cobra.Command {
 	var f grantFlags
 	cmd := &cobra.Command{
 		Use: "grant", Short: "Give a role to a user or a group, or a secret or a place to jobs", Args: core.Exactly(),
-		Long: "The first rule must grant the role administer. `holdfast rules --help` describes the roles.",
+		Long: "The first rule must grant the role administer, unless the node has access.administrators.\n" +
+			"`holdfast rules --help` describes the roles.",
 		Example: "  holdfast rules grant --group oidc:shop --role look\n  holdfast rules grant --user ci --role run-jobs,operate --jobs 'orders-*'\n" +
 			"  holdfast rules grant --secret file:shop/kafka --jobs 'orders-*'\n  holdfast rules grant --write postgres://db:5432/shop --jobs 'orders-*'",
 	}

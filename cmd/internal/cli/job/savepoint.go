@@ -31,8 +31,9 @@ DIR defaults to the job's savepoint directory (execution.checkpointing.savepoint
 the savepoint directory of a local cluster. DIR is a file://, s3:// or hdfs:// URL that every
 node can reach and allows; /path means file:///path.
 
-The savepoint is yours: Holdfast never deletes it, it may be moved, and it does not depend
-on the state backend. --dispose PATH deletes its files.`,
+The savepoint is yours: it may be moved, and it does not depend on the state backend.
+--dispose PATH deletes its files. Otherwise Holdfast deletes it only if a job starts from it
+with the claim mode CLAIM.`,
 		Example: "  holdfast savepoint CheckpointExample s3://bucket/savepoints\n  holdfast savepoint --dispose s3://bucket/savepoints/savepoint-0a1b2c-0123456789ab",
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
