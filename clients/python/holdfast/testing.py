@@ -296,7 +296,8 @@ class StreamTest:
 
     def restart(self, build: Callable[..., Any] | None = None) -> None:
         """Simulates a restart from a checkpoint: state and timers survive, but the fields of functions do not. With `build`,
-        the job continues with a new version of the program. Raises JobProgramError if a cluster would refuse that version."""
+        the job continues with a new version of the program. Raises JobProgramError if that version lacks a state, changes a
+        state's type, or changes an operator so that its state no longer fits. Only a cluster compares the fields of classes."""
         task = self._task
         contents = {(state.operator_uid, state.state_name): state.content for state in task.snapshot(1)}
         if build is not None:

@@ -31,8 +31,8 @@ class TestNode:
         self.closed: dict[str, int] = {}  # by operator, the last ms of the windows that an earlier version discarded
 
     def deploy(self, spec: job.JobSpec, watermark: int, data_time: int) -> None:
-        """Deploys the first version of the program, or a new version at the given times. Rejects whatever a cluster would reject.
-        """
+        """Deploys the first version of the program, or a new version at the given times. Rejects a version whose operators or
+        states do not fit the previous version. Unlike a cluster, it does not compare the fields of classes."""
         new = {operator.uid: operator for operator in spec.operators}
         for old in self.spec.operators:
             _check_version(old, new.get(old.uid, job.Operator()))
