@@ -141,7 +141,7 @@ func pick(b *holdfastv1.OutputBatch, wanted func(i int, key []byte) bool) *holdf
 	if p.records == 0 {
 		return nil
 	}
-	p.batch = newBatch(p.records, p.keys, p.values)
+	p.batch = newBatch(p.records, p.keys, make([]byte, p.values))
 	makeRoomForOrigins(p.batch, b)
 	k, v := 0, 0
 	for i, l := range b.KeyLengths {

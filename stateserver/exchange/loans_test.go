@@ -1,6 +1,7 @@
 package exchange
 
 import (
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -86,5 +87,17 @@ func TestLoans_AnEarlyCutKeepsTheValues(t *testing.T) {
 		_, values := target.inFlight(1)
 		target.wants("in flight", values, "a2 b1 b2")
 		target.wants("returned", returned, 1)
+	})
+}
+
+func TestLoans_ASlowTargetKeepsItsCopyWhileAnotherGivesItsBack(t *testing.T) {
+	testRegion(t, 1, 3, rebalance, false, func(r *region) {
+		slow, quick := r.targets[0], r.targets[2] // both on the sender's node
+		first, second := strings.Repeat("a", spareStep), strings.Repeat("b", spareStep)
+		r.senders[0].emit(first, first, first)
+		quick.processed()
+		r.senders[0].emit(second, second, second)
+		slow.wants("the first value is intact", strings.HasPrefix(slow.values(), first), true)
+		quick.wants("the second value is intact", strings.HasSuffix(quick.values(), second), true)
 	})
 }

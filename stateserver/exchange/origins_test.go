@@ -12,7 +12,7 @@ import (
 
 // originated returns a batch of n records whose values name the places that they come from. With splits 0 it says none.
 func originated(random *rand.Rand, n, splits int) *holdfastv1.OutputBatch {
-	b := newBatch(n, 0, 0)
+	b := newBatch(n, 0, nil)
 	offsets := make([]int64, splits+1)
 	var of []uint32
 	for i := range n {

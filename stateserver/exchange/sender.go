@@ -110,6 +110,9 @@ func (s *sender) emit(seq uint64, edge uint32, b *holdfastv1.OutputBatch, giveBa
 		for _, piece := range pieces {
 			frames, to = append(frames, &frame{edge: edge, batch: piece, cost: costOf(piece), message: m}), append(to, o.channels[i])
 		}
+		if o.copied && len(pieces) == 1 && len(pieces[0].Values) >= spareStep {
+			frames[len(frames)-1].giveBack = o.spares.giveBack
+		}
 	}
 	switch {
 	case giveBack == nil:

@@ -31,6 +31,7 @@ type outgoing struct {
 	parts   []part
 	// `copied` is set if the parts of the last batch have columns of their own.
 	copied bool
+	spares spares
 }
 
 // part is one target's share of a batch.
@@ -188,7 +189,7 @@ func (p *part) count(key, value int) {
 func (o *outgoing) copy(b *holdfastv1.OutputBatch) {
 	for i := range o.parts {
 		if p := &o.parts[i]; p.records > 0 {
-			p.batch = newBatch(p.records, p.keys, p.values)
+			p.batch = newBatch(p.records, p.keys, o.spares.take(p.values))
 			makeRoomForOrigins(p.batch, b)
 		}
 	}
@@ -221,11 +222,11 @@ func (p *part) put(b *holdfastv1.OutputBatch, i int, key, value []byte) {
 	p.value += copy(to.Values[p.value:], value)
 }
 
-// newBatch allocates a batch of the given size, in three allocations.
-func newBatch(records, keys, values int) *holdfastv1.OutputBatch {
-	lengths, packed := make([]uint32, 2*records), make([]byte, keys+values)
+// newBatch allocates a batch with so many records and bytes of keys, around a buffer for its values.
+func newBatch(records, keys int, values []byte) *holdfastv1.OutputBatch {
+	lengths := make([]uint32, 2*records)
 	return &holdfastv1.OutputBatch{
-		KeyLengths: lengths[:records:records], ValueLengths: lengths[records:], Keys: packed[:keys:keys], Values: packed[keys:],
+		KeyLengths: lengths[:records:records], ValueLengths: lengths[records:], Keys: make([]byte, keys), Values: values,
 		TimestampsMs: make([]int64, records),
 	}
 }
@@ -263,7 +264,7 @@ func merge(batches []*holdfastv1.OutputBatch) *holdfastv1.OutputBatch {
 	for _, b := range batches {
 		records, keys, values = records+len(b.KeyLengths), keys+len(b.Keys), values+len(b.Values)
 	}
-	out := newBatch(records, keys, values)
+	out := newBatch(records, keys, make([]byte, values))
 	records, keys, values = 0, 0, 0
 	for _, b := range batches {
 		copy(out.ValueLengths[records:], b.ValueLengths)
