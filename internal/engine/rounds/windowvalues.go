@@ -19,31 +19,35 @@ func (v rowValues) Codec(name string) any {
 	if name == provisional.InputsState {
 		return nil
 	}
+	var copies rowCopies
 	return statecodec.Codec[Row]{
 		Name:   v.types[name],
 		Encode: func(dst []byte, r Row) ([]byte, error) { return append(dst, r.Value...), nil },
-		Decode: func(b []byte) (Row, error) {
-			key := v.op.Key
-			both := append(append(make([]byte, 0, len(key)+len(b)), key...), b...)
-			return Row{Key: both[:len(key)], Value: both[len(key):]}, nil
-		},
+		Decode: func(b []byte) (Row, error) { return copies.of(v.op.Key, b), nil },
 	}
 }
 
 // blockBytes is the size of the blocks that hold the bytes of copied rows.
 const blockBytes = 32 << 10
 
-// Copier returns a function that keeps what a state would keep of a row: its key and its value, which is never null.
-func (rowValues) Copier() any {
-	var block []byte
-	return func(r *Row) {
-		keyBytes, size := len(r.Key), len(r.Key)+len(r.Value)
-		if block == nil || size > cap(block) {
-			block = make([]byte, 0, max(size, blockBytes))
-		}
-		both := append(append(block, r.Key...), r.Value...)
-		*r, block = Row{Key: both[:keyBytes:keyBytes], Value: both[keyBytes:size:size]}, both[size:]
+// rowCopies copies rows into shared blocks.
+type rowCopies struct{ block []byte }
+
+// of returns a row with copies of a key and a value, which are never null.
+func (c *rowCopies) of(key, value []byte) Row {
+	size := len(key) + len(value)
+	if c.block == nil || size > cap(c.block) {
+		c.block = make([]byte, 0, max(size, blockBytes))
 	}
+	both := append(append(c.block, key...), value...)
+	c.block = both[size:]
+	return Row{Key: both[:len(key):len(key)], Value: both[len(key):size:size]}
+}
+
+// Copier returns a function that keeps what a state would keep of a row: its key and its value.
+func (rowValues) Copier() any {
+	var copies rowCopies
+	return func(r *Row) { *r = copies.of(r.Key, r.Value) }
 }
 
 func (v rowValues) InLetter(name string, kept any) any {

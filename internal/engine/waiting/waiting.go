@@ -91,7 +91,9 @@ func (q *queue) first() (e workingcopy.Entry, timer, record []byte, err error) {
 		return e, nil, nil, err
 	}
 	timer = keyAt(e.MapSeek(nil), timerEntry)
-	record = keyAt(e.MapSeek([]byte{recordEntry}), recordEntry)
+	if timer == nil || e.MapLen() > 1 { // most keys have just one timer
+		record = keyAt(e.MapSeek([]byte{recordEntry}), recordEntry)
+	}
 	if timer != nil && len(timer) < timeEnd || record != nil && len(record) != recordKeyBytes {
 		return e, nil, nil, errDamaged
 	}

@@ -82,11 +82,11 @@ func (c *lines) give(n uint32) {
 	c.free = append(c.free, n)
 }
 
-// A `pool` holds objects by number, starting at 1. A freed object is reused without being cleared. A pointer into the pool is valid
-// until the next call to `take`.
+// A `pool` holds objects by number, starting at 1. A freed object is reused without being cleared. Objects never move.
 type pool[T any] struct {
-	all  []T
-	free []uint32
+	slabs []*[slabLines]T
+	made  uint32
+	free  []uint32
 }
 
 func (p *pool[T]) take() uint32 {
@@ -95,11 +95,13 @@ func (p *pool[T]) take() uint32 {
 		p.free = p.free[:n-1]
 		return last
 	}
-	var zero T
-	p.all = append(p.all, zero)
-	return uint32(len(p.all))
+	if p.made%slabLines == 0 {
+		p.slabs = append(p.slabs, new([slabLines]T))
+	}
+	p.made++
+	return p.made
 }
 
-func (p *pool[T]) at(n uint32) *T { return &p.all[n-1] }
+func (p *pool[T]) at(n uint32) *T { return &p.slabs[(n-1)/slabLines][(n-1)%slabLines] }
 
 func (p *pool[T]) give(n uint32) { p.free = append(p.free, n) }

@@ -107,7 +107,7 @@ func (t *Table) some(group uint32, keys []byte, begin int, ends []int, found []E
 // touchChanged loads up to warmKeys lines and their values into the processor's cache.
 func (t *Table) touchChanged(lines []*line) {
 	t.touched += touch(lines)
-	if len(t.overflows.all) == 0 {
+	if t.overflows.made == 0 {
 		return
 	}
 	var room [warmKeys]*overflow

@@ -13,7 +13,8 @@ import (
 // timerChange sets or deletes a timer.
 type timerChange struct {
 	raw    string
-	number int // ofHost for a timer that came from the host
+	time   int64 // in the log only: a copy of the time in raw, which is quicker to scan
+	number int   // ofHost for a timer that came from the host
 	group  uint32
 	set    bool
 	// `void` is set if the timer fired before the change was flushed. `repeats` is set if, in a run, this change also represents

@@ -12,7 +12,7 @@ import (
 // Timers is a state that holds timers. The host stores the timers, ordered by time. This type holds only the changes that the host
 // may lack, and the timers that are about to fire.
 //
-// Changes are appended to a log, which is never searched. The changes are sorted when they are flushed, and when their timers
+// Changes are appended to a log, of which only the end is searched. The changes are sorted when they are flushed, and when their timers
 // become due. Memory is thus read sequentially, which is several times faster than a lookup table.
 type Timers struct {
 	store *Store
@@ -58,6 +58,8 @@ func (s *Store) Timers(id uint32) *Timers {
 func (t *Timers) Set(timer Timer, set bool) {
 	if j := t.store.journal; j != nil {
 		j.timers = append(j.timers, timerBefore{t, len(t.fresh)})
+	} else if !set && t.deleteRecent(timer) {
+		return
 	}
 	c := t.change(timer, set)
 	if at := timer.Time(); at > t.reached {
@@ -70,8 +72,28 @@ func (t *Timers) Set(timer Timer, set bool) {
 	t.fresh = append(t.fresh, c)
 }
 
+// recentChanges is how far deleteRecent looks back.
+const recentChanges = 32
+
+// deleteRecent turns a recent change of a timer into its deletion, and reports whether there was one. A busy key that moves its
+// timer with each record thus adds one change instead of two.
+func (t *Timers) deleteRecent(timer Timer) bool {
+	at := timer.Time()
+	if at <= t.reached { // a run may have a copy of the change
+		return false
+	}
+	recent := t.changes[max(t.taken, t.sealed, t.end()-recentChanges)-t.first:]
+	for i := len(recent) - 1; i >= 0; i-- {
+		if c := &recent[i]; c.time == at && c.timer() == timer {
+			c.set = false
+			return true
+		}
+	}
+	return false
+}
+
 func (t *Timers) change(timer Timer, set bool) timerChange {
-	c := timerChange{raw: timer.raw, group: timer.Group, set: set, number: t.end()}
+	c := timerChange{raw: timer.raw, time: timer.Time(), group: timer.Group, set: set, number: t.end()}
 	t.changes = append(t.changes, c)
 	t.store.unflushed += len(c.raw)
 	t.store.pendingCount++
@@ -114,7 +136,7 @@ func (t *Timers) collect(until int64) {
 	due := t.store.dueTimers[:0]
 	for i := range t.changes {
 		c := &t.changes[i]
-		switch at := c.timer().Time(); {
+		switch at := c.time; {
 		case at <= from:
 		case at <= until:
 			due = append(due, *c)
@@ -241,8 +263,8 @@ func (t *Timers) forget() {
 		return
 	}
 	for _, c := range t.changes[:end-t.first] {
-		if at := c.timer().Time(); c.set && at > t.reached {
-			t.hostNext = min(t.hostNext, at)
+		if c.set && c.time > t.reached {
+			t.hostNext = min(t.hostNext, c.time)
 		}
 	}
 	t.changes, t.first = slices.Delete(t.changes, 0, end-t.first), end
