@@ -392,6 +392,16 @@ def test_a_batch_of_objects_crosses_an_edge_as_ordinary_pickles(odd):
     assert repr(pickle.loads(held[1])[1]) == repr(vars(values[1]))
 
 
+@pytest.mark.parametrize("odd", ODD, ids=ascii)
+@pytest.mark.parametrize("name", ["at", 7])
+def test_a_batch_of_dicts_crosses_an_edge_as_ordinary_pickles(name, odd):
+    crossing, values = Pickled("origin"), [{"n": 1, "at": NOON}, {name: odd}, {}]
+    held = crossing.unpack(*crossing.pack(crossing.hold_all(values)))
+    assert repr(crossing.give_all(held)) == repr(values)
+    assert repr(crossing.give_all([held[1], crossing.hold(values[0])])) == repr(values[1::-1])
+    assert repr(list(map(pickle.loads, held))) == repr(values)
+
+
 def test_a_batch_of_flat_objects_crosses_an_edge_without_a_call_for_each():
     crossing, values = Pickled("origin"), [Event("x", 1, NOON, None)] * 1000
     assert calls(lambda: crossing.give_all(crossing.hold_all(values))) <= 20

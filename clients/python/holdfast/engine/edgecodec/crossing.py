@@ -46,34 +46,54 @@ def _class_of(reference: bytes) -> Any:
     return _classes.get(reference) or _classes.setdefault(reference, pickle.loads(reference))
 
 
-class _FlatObjects:
-    """Pickles a batch of objects of one class, if all their fields are numbers, texts, bytes, None or times in UTC. The fields
-    are written as MessagePack, between fixed instructions that decode them. The result is still an ordinary pickle, but a reader
-    that recognizes those instructions skips them. Both directions take a third of the time that `pickle` needs."""
+class _FlatDicts:
+    """Pickles a batch of dicts whose keys are texts, and whose values are numbers, texts, bytes, None or times in UTC. Each dict
+    is written as MessagePack, between fixed instructions that decode it. The result is still an ordinary pickle, but a reader
+    that recognizes those instructions skips them."""
 
     KINDS = frozenset((*ATOMS, bytes, datetime))
-    START = b"\x80\x05B"  # PROTO and BINBYTES, followed by the pickle of the class
-    CALL = b"cmsgspec.msgpack\ndecode\nB"  # GLOBAL and BINBYTES, followed by the fields
-    END = b"\x85R\x86." + FIELDS  # TUPLE1, REDUCE, TUPLE2 and STOP
+    CALL = b"cmsgspec.msgpack\ndecode\nB"  # GLOBAL and BINBYTES, followed by the dict
+    START = b"\x80\x05" + CALL  # with PROTO
+    END = b"\x85R."  # TUPLE1, REDUCE and STOP
     _encode, _decode = msgspec.msgpack.Encoder().encode, msgspec.msgpack.Decoder().decode
 
     @classmethod
-    def hold_all(cls, reference: bytes, values: list[Any]) -> list[bytes] | None:
-        """Returns the pickles, or None if an object has other fields."""
-        fields: list[Any] = list(map(vars, values))
-        parts: list[Any] = list(chain.from_iterable(map(dict.values, fields)))
+    def hold_all(cls, dicts: list[Any], start: bytes = START, end: bytes = END) -> list[bytes] | None:
+        """Returns the pickles, or None if a dict is not flat."""
+        if not cls.KINDS.issuperset(map(type, dicts[0].values())):  # nested rows need not pay for the whole check
+            return None
+        parts: list[Any] = list(chain.from_iterable(map(dict.values, dicts)))
         kinds = set(map(type, parts))
-        if not kinds <= cls.KINDS or not has_text_keys(fields):
+        if not kinds <= cls.KINDS or not has_text_keys(dicts):
             return None
         times: Iterable[Any] = filter(datetime.__instancecheck__, parts) if datetime in kinds else ()
         if not all(map(is_, map(attrgetter("tzinfo"), times), repeat(timezone.utc))):
             return None
         try:
-            packed = list(map(cls._encode, fields))
+            packed = list(map(cls._encode, dicts))
         except (OverflowError, ValueError):  # a large int, or half a surrogate pair
             return None
-        head = cls.START + LENGTH.pack(len(reference)) + reference + cls.CALL
-        return list(map(b"".join, zip(repeat(head), map(LENGTH.pack, map(len, packed)), packed, repeat(cls.END))))
+        return list(map(b"".join, zip(repeat(start), map(LENGTH.pack, map(len, packed)), packed, repeat(end))))
+
+    @classmethod
+    def give_all(cls, held: list[bytes], start: bytes = START, end: bytes = END) -> list[Any] | None:
+        """Returns the dicts, or None unless `hold_all` has made all pickles."""
+        if not all(map(bytes.startswith, held, repeat(start))):
+            return None
+        return list(map(cls._decode, map(itemgetter(slice(len(start) + LENGTH.size, -len(end))), held)))
+
+
+class _FlatObjects:
+    """Like `_FlatDicts`, for the fields of objects of one class. Both directions take a third of the time that `pickle` needs."""
+
+    START = b"\x80\x05B"  # PROTO and BINBYTES, followed by the pickle of the class
+    END = b"\x85R\x86." + FIELDS  # TUPLE1, REDUCE, TUPLE2 and STOP
+
+    @classmethod
+    def hold_all(cls, reference: bytes, values: list[Any]) -> list[bytes] | None:
+        """Returns the pickles, or None if an object has other fields."""
+        start = cls.START + LENGTH.pack(len(reference)) + reference + _FlatDicts.CALL
+        return _FlatDicts.hold_all(list(map(vars, values)), start, cls.END)
 
     @classmethod
     def give_all(cls, held: list[bytes]) -> list[Any] | None:
@@ -82,11 +102,10 @@ class _FlatObjects:
             return None
         start = len(cls.START) + LENGTH.size
         end = start + LENGTH.unpack_from(held[0], len(cls.START))[0]
-        head = held[0][:end] + cls.CALL
-        if not all(map(bytes.startswith, held, repeat(head))):
+        fields = _FlatDicts.give_all(held, held[0][:end] + _FlatDicts.CALL, cls.END)
+        if fields is None:
             return None
         values = list(map(object.__new__, repeat(_class_of(held[0][start:end]), len(held))))
-        fields = map(cls._decode, map(itemgetter(slice(len(head) + LENGTH.size, -len(cls.END))), held))
         deque(map(object.__setattr__, values, repeat("__dict__"), fields), 0)
         return values
 
@@ -156,6 +175,8 @@ class Pickled:
         kinds = set(map(type, values))
         if kinds == {str} and "".join(values).isascii():
             return values
+        if kinds == {dict} and (flat := _FlatDicts.hold_all(values)):
+            return flat
         if len(kinds) == 1 and (reference := self._reference(values[0])):
             flat = _FlatObjects.hold_all(reference, values)
             return flat or [self._dumps((reference, value.__dict__), 5) + FIELDS for value in values]
@@ -221,7 +242,7 @@ class Pickled:
             return held if kinds == {str} else list(map(self.give, held))
         try:
             if FIELDS not in bytes(map(itemgetter(-1), held)):
-                return list(map(pickle.loads, held))
+                return _FlatDicts.give_all(held) or list(map(pickle.loads, held))
             return _FlatObjects.give_all(held) or list(map(_made, held))
         except (AttributeError, ImportError):
             return list(map(self.give, held))  # `give` reports what is missing
