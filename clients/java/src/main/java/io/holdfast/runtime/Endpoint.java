@@ -8,6 +8,8 @@ import io.grpc.*;
 import io.grpc.netty.shaded.io.grpc.netty.GrpcSslContexts;
 import io.grpc.netty.shaded.io.grpc.netty.NettyChannelBuilder;
 import io.grpc.netty.shaded.io.grpc.netty.NettySslContextChannelCredentials;
+import io.grpc.netty.shaded.io.netty.channel.AdaptiveRecvByteBufAllocator;
+import io.grpc.netty.shaded.io.netty.channel.ChannelOption;
 import io.grpc.netty.shaded.io.netty.handler.ssl.SslContextBuilder;
 import java.io.*;
 import java.nio.file.Files;
@@ -99,6 +101,8 @@ final class Endpoint {
         }
         if (channel instanceof NettyChannelBuilder netty) {
             netty.flowControlWindow(WINDOW_BYTES);
+            // Netty's default of 64 KiB takes a call in many reads, and copies the rest of a frame after each.
+            netty.withOption(ChannelOption.RECVBUF_ALLOCATOR, new AdaptiveRecvByteBufAllocator(16 << 10, 64 << 10, 512 << 10));
         }
         if (!unix) {
             channel.proxyDetector(node -> null); // the JVM's web proxy must not be used for the nodes
