@@ -1,3 +1,4 @@
+import io.holdfast.Aggregation;
 import io.holdfast.DataStream;
 import io.holdfast.KeyedStream;
 import io.holdfast.StreamExecutionEnvironment;
@@ -22,9 +23,9 @@ final class Engine implements AutoCloseable {
     }
 
     static DataStream<Long> slidingCounts(StreamExecutionEnvironment env, DataStream<Event> bids) {
-        return bids.map(bid -> bid.auction).keyBy(auction -> auction)
+        return bids.keyBy(bid -> bid.auction)
                 .window(SlidingEventTimeWindows.of(Duration.ofSeconds(10), Duration.ofSeconds(2)))
-                .aggregate(new Queries.Count()).uid("count");
+                .<Long, Long>aggregate(Aggregation.count(), (auction, window, count, out) -> count.forEach(out::collect)).uid("count");
     }
 
     static DataStream<Long> leftIntervalJoin(KeyedStream<Event, Long> bids, KeyedStream<Event, Long> auctions) {
