@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
@@ -82,29 +83,26 @@ func (j *jobService) Rollback(ctx context.Context, r *holdfastv1.RollbackRequest
 	return out, nil
 }
 
-// checkRollback refuses a rollback to a program that cannot read the current state. States that the program never had stay with the
-// generation that owns them.
+// checkRollback refuses a rollback to a program that cannot read the current state, or whose states were dropped. States that the
+// program never had stay with the generation that owns them.
 func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescription, r *holdfastv1.RollbackRequest) *holdfastv1.Error {
 	if r.FromTakeOver {
 		return nil
 	}
-	for _, g := range cur.Generations {
-		before := r.Generation == 0 && g.Number+1 == cur.Summary.Generation // if the generation is not found here, the log reports the error
-		if !before && g.Number != r.Generation {
-			continue
-		}
-		was, err := j.ofLeader(ctx, g.JobId)
-		if err != nil {
-			return nil
-		}
-		e := snapshots.CheckContinues(j.s.toContinue(cur), was.Spec, nil, j.s.node.ClusterVersion())
-		if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE {
-			return nil
-		}
-		return coordinator.Failure(e.Reason, fmt.Sprintf("generation %d cannot read the state as it is now: %s. With --from-take-over it continues from the state that generation %d took over; output since then appears again",
-			g.Number, e.Message, cur.Summary.Generation), "job_id", cur.Summary.JobId)
+	was, _ := jobview.RollbackTarget(cur, r.Generation, func(id string) (*holdfastv1.JobDescription, error) { return j.ofLeader(ctx, id) })
+	if was == nil { // the log reports the error
+		return nil
 	}
-	return nil
+	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
+	if err := was.CheckDroppedStates(cur); err != nil {
+		return coordinator.Failure(incompatible, err.Error(), "job_id", cur.Summary.JobId)
+	}
+	e := snapshots.CheckContinues(j.s.toContinue(cur), was.Spec, nil, j.s.node.ClusterVersion())
+	if e.GetReason() != incompatible {
+		return nil
+	}
+	return coordinator.Failure(incompatible, fmt.Sprintf("generation %d cannot read the state as it is now: %s. With --from-take-over it continues from the state that generation %d took over; output since then appears again",
+		was.Generation, e.Message, cur.Summary.Generation), "job_id", cur.Summary.JobId)
 }
 
 // Lock implements holdfastv1.JobService.

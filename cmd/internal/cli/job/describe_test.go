@@ -19,21 +19,6 @@ func TestDescribe_SaysHowFullAStateIs(t *testing.T) {
 	}
 }
 
-// A plain rollback passes over a version that has failed, and so does what it is compared with.
-func TestRollback_IsComparedWithAVersionThatHasWorked(t *testing.T) {
-	replaced := holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED
-	for reason, worked := range map[holdfastv1.ErrorReason]bool{
-		holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED: true, holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED: true, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE: false,
-	} {
-		if got := hasWorked(&holdfastv1.Generation{Status: replaced, Reason: &holdfastv1.Error{Reason: reason}}); got != worked {
-			t.Errorf("replaced for %s: %v", reason, got)
-		}
-	}
-	if hasWorked(&holdfastv1.Generation{Status: holdfastv1.GenerationStatus_GENERATION_STATUS_GIVEN_UP}) {
-		t.Error("it never had the job")
-	}
-}
-
 func TestDescription_AttemptsCountFromOne(t *testing.T) {
 	lost := func(index uint64) exceptionView { return exceptionView{OperatorUID: "a", Attempt: index} }
 	v := descriptionView{SubtaskList: []subtaskView{{OperatorUID: "a", Attempt: 89}}, Exceptions: []exceptionView{lost(40), lost(9), lost(9)}}

@@ -4,11 +4,9 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
@@ -18,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -138,7 +135,7 @@ func (a *Commands) announce(ctx context.Context, c *connect.Cluster, r *holdfast
 }
 
 func rollbackNotes(now *holdfastv1.JobDescription, fromTakeOver bool) (lines []string) {
-	if undone(now) {
+	if jobview.RollbackUndoes(now) {
 		return []string{"a sink refuses the output of the current version, and none of that output is published. " +
 			"The rollback drops it, and the earlier version processes the same input again"}
 	}
@@ -153,11 +150,6 @@ func rollbackNotes(now *holdfastv1.JobDescription, fromTakeOver bool) (lines []s
 	return lines
 }
 
-// undone reports whether a rollback would drop the output of the current version, and return to the state that it took over.
-func undone(now *holdfastv1.JobDescription) bool {
-	return slices.ContainsFunc(jobview.Blockages(now), func(b jobview.Blockage) bool { return b.RollbackHelps })
-}
-
 // checkRollback refuses a rollback if the earlier version needs states that the current version has dropped, because those states
 // would start empty. It warns of fields that the earlier version does not have.
 func (a *Commands) checkRollback(ctx context.Context, c *connect.Cluster, r *holdfastv1.RollbackRequest) error {
@@ -165,74 +157,22 @@ func (a *Commands) checkRollback(ctx context.Context, c *connect.Cluster, r *hol
 		return nil
 	}
 	now, err := jobs.Describe(ctx, c, r.GetJob())
-	if err != nil || undone(now) {
+	if err != nil || jobview.RollbackUndoes(now) {
 		return err
 	}
-	to, current, release := r.GetGeneration(), view.LastGeneration(now), ""
-	for _, g := range slices.Backward(now.GetGenerations()) {
-		switch {
-		case g.GetJobId() == current:
-			release = g.GetRelease()
-			continue
-		case to != 0 && g.GetNumber() != to, to == 0 && !hasWorked(g):
-			continue
-		}
-		was, err := jobs.Describe(ctx, c, g.GetJobId())
-		if err != nil {
-			return err
-		}
-		traits.Drop(was.GetSpec()) // a generation that predates a cluster upgrade has no traits
-		traits.Drop(now.GetSpec())
-		if to == 0 && g.GetRelease() == release && proto.Equal(was.GetSpec(), now.GetSpec()) {
-			continue // another version is meant
-		}
-		if gone := givenUp(was.GetSpec(), now.GetSpec()); len(gone) > 0 {
-			return exit.Errorf(exit.Refused, "generation %d would start without the state %s, which the current version has dropped; "+
-				"--from-take-over continues with the state that the current version started from",
-				g.GetNumber(), strings.Join(gone, ", "))
-		}
-		lost := jobspec.CheckKeptStates(now.GetSpec().GetOperators(), was.GetSpec(), jobspec.Accepted{})
-		if lost.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
-			fmt.Fprintf(a.Stderr, "warning: generation %d does not have %s, so each value that it writes loses that field for good\n",
-				g.GetNumber(), view.Printable(lost.GetMetadata()["drop"]))
-		}
-		return nil
+	was, err := jobview.RollbackTarget(now, r.GetGeneration(), func(id string) (*holdfastv1.JobDescription, error) { return jobs.Describe(ctx, c, id) })
+	if was == nil {
+		return err
+	}
+	if err := was.CheckDroppedStates(now); err != nil { // nodes of 0.3.0 do not check this
+		return exit.Errorf(exit.Refused, "%v", err)
+	}
+	lost := jobspec.CheckKeptStates(now.GetSpec().GetOperators(), was.Spec, jobspec.Accepted{})
+	if lost.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
+		fmt.Fprintf(a.Stderr, "warning: generation %d does not have %s, so each value that it writes loses that field for good\n",
+			was.Generation, view.Printable(lost.GetMetadata()["drop"]))
 	}
 	return nil
-}
-
-// hasWorked reports whether a generation ran the job until the user or a new version replaced that generation.
-func hasWorked(g *holdfastv1.Generation) bool {
-	reason := g.GetReason().GetReason()
-	return g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_REPLACED &&
-		(reason == holdfastv1.ErrorReason_ERROR_REASON_UNSPECIFIED || reason == holdfastv1.ErrorReason_ERROR_REASON_SUPERSEDED)
-}
-
-// givenUp lists the states that the earlier specification declares and the current one does not.
-func givenUp(was, now *holdfastv1.JobSpec) (gone []string) {
-	there := map[string]bool{}
-	for _, s := range stateNames(now) {
-		there[s] = true
-	}
-	for _, s := range stateNames(was) {
-		if !there[s] {
-			gone = append(gone, s)
-		}
-	}
-	return gone
-}
-
-// stateNames lists the states of a specification in the form that --allow-drop takes.
-func stateNames(spec *holdfastv1.JobSpec) (names []string) {
-	for _, o := range spec.GetOperators() {
-		for _, s := range o.GetStates() {
-			names = append(names, o.GetUid()+"/"+s.GetName())
-		}
-		for _, s := range o.GetOperatorStates() {
-			names = append(names, o.GetUid()+"/"+s.GetName())
-		}
-	}
-	return names
 }
 
 // Lock returns `holdfast lock`, or `holdfast unlock`.

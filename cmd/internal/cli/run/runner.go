@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 const (
@@ -187,7 +188,7 @@ func (r *runner) look(ctx context.Context) bool {
 		return false
 	}
 	if superseded(job) {
-		if id = view.LastGeneration(job); id == "" {
+		if id = jobview.LastGeneration(job); id == "" {
 			return false
 		}
 		if job, err = jobs.Describe(ctx, r.cluster, id); err != nil || superseded(job) {

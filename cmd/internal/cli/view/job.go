@@ -4,7 +4,6 @@ package view
 
 import (
 	"cmp"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
@@ -114,17 +113,6 @@ func (v Dropped) Count() uint64 { return v.Late + v.Skipped + v.DeadLettered }
 // Reasons says why the records were dropped, as in "3 late, 1 skipped".
 func (v Dropped) Reasons() string {
 	return coordinator.DropReasons(v.Late, v.Skipped, v.DeadLettered)
-}
-
-// LastGeneration returns the id of the newest generation that ran the job, or "" during a take-over.
-func LastGeneration(job *holdfastv1.JobDescription) string {
-	for _, g := range slices.Backward(job.GetGenerations()) {
-		switch g.GetStatus() {
-		case holdfastv1.GenerationStatus_GENERATION_STATUS_ON_TRIAL, holdfastv1.GenerationStatus_GENERATION_STATUS_CURRENT:
-			return g.GetJobId()
-		}
-	}
-	return ""
 }
 
 // Position is how far a split has been read.
