@@ -45,12 +45,10 @@ func TestPages_MessagesAreInTheSource(t *testing.T) {
 	}
 }
 
-// productionCode returns the text of all Go files but tests and generated ones, and that of the
-// certificate errors of Go.
+// productionCode returns the text of all Go files but tests and generated ones.
 func productionCode(t *testing.T, root string) string {
 	t.Helper()
 	b := strings.Builder{}
-	b.WriteString("certificate is valid for")
 	err := filepath.WalkDir(root, func(path string, d fs.DirEntry, err error) error {
 		name := d.Name()
 		switch {
