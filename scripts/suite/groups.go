@@ -26,7 +26,7 @@ var (
 
 const (
 	librdkafka = "clients/go/kafka/librdkafka"
-	// timeTests run six jobs at once. In Python at parallelism 4 these overload two cores, so only a release has that case.
+	// timeTests run six jobs. In Python at parallelism 4 these must take turns, which is slow, so only a release has that case.
 	timeTests = "^TestTime_(EachRoleKilled|LastWindowCloses)$"
 )
 
