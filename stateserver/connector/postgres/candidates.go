@@ -10,7 +10,8 @@ import (
 // keyHash identifies a key of the user's table.
 type keyHash [16]byte
 
-// candidate is a provisional row. The table holds the latest candidate of each key that has not been withdrawn.
+// candidate is a provisional row, or a final row that one covers. The table holds the latest candidate of each key that has not been
+// withdrawn.
 type candidate struct {
 	stamp.Row
 	hash       keyHash
@@ -29,10 +30,15 @@ type candidates struct {
 	byOrigin map[stamp.Origin][]*candidate
 	// `changed` holds the keys whose candidates differ from the stored ones.
 	changed map[keyHash]bool
+	// `finals` holds the rows that the first candidates of their keys would cover.
+	finals map[keyHash]*candidate
 }
 
 func newCandidates() *candidates {
-	return &candidates{byKey: map[keyHash][]*candidate{}, byOrigin: map[stamp.Origin][]*candidate{}, changed: map[keyHash]bool{}}
+	return &candidates{
+		byKey: map[keyHash][]*candidate{}, byOrigin: map[stamp.Origin][]*candidate{},
+		changed: map[keyHash]bool{}, finals: map[keyHash]*candidate{},
+	}
 }
 
 func (s *candidates) add(c *candidate) {
@@ -58,12 +64,18 @@ func (s *candidates) remove(key keyHash, which func(*candidate) bool) {
 }
 
 // overwrite records a final row, which no withdrawal may delete.
-func (s *candidates) overwrite(key keyHash) { s.remove(key, func(*candidate) bool { return true }) }
+func (s *candidates) overwrite(final *candidate) {
+	s.remove(final.hash, func(*candidate) bool { return true })
+	s.finals[final.hash] = final
+}
 
 // `offer` records a provisional row, and reports whether the row must be written.
 func (s *candidates) offer(c *candidate) bool {
 	if slices.ContainsFunc(s.byKey[c.hash], func(other *candidate) bool { return other.Origin == c.Origin && other.Version > c.Version }) {
 		return false
+	}
+	if final := s.finals[c.hash]; final != nil && len(s.byKey[c.hash]) == 0 {
+		s.add(final)
 	}
 	s.remove(c.hash, func(other *candidate) bool { return other.withdrawn || other.Origin == c.Origin })
 	s.add(c)

@@ -71,6 +71,9 @@ func (d *decoder) appendKey(dst []byte, c change) []byte {
 }
 
 func (d *decoder) decode(r record) (change, error) {
+	if r.stored {
+		return d.decodeStored(r)
+	}
 	values, deletes, err := d.valuesOf(r.Row)
 	if err != nil {
 		return change{}, err

@@ -46,7 +46,7 @@ func openLedger(ctx context.Context, to *target, empty bool) (*ledger, error) {
 }
 
 // `resolve` calls f for each output row that must be written, and for each deletion or rewrite that the output's withdrawals cause.
-func (l *ledger) resolve(ctx context.Context, out *publish.Output, d *decoder, f func(record) error) error {
+func (l *ledger) resolve(ctx context.Context, out *publish.Output, reader *rowReader, f func(record) error) error {
 	l.used = l.stored
 	var waiting []publish.Row
 	size, lacking := 0, false
@@ -63,7 +63,7 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, d *decoder, f
 		}
 		waiting, size = append(waiting, r), size+len(r.Key)+len(r.Value)
 		if len(waiting) == ledgerRows || size >= ledgerBytes {
-			err = l.apply(ctx, waiting, d, f)
+			err = l.apply(ctx, waiting, reader, f)
 			waiting, size = waiting[:0], 0
 		}
 		return err
@@ -71,7 +71,7 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, d *decoder, f
 	if err != nil || !l.used {
 		return err
 	}
-	if err := l.apply(ctx, waiting, d, f); err != nil {
+	if err := l.apply(ctx, waiting, reader, f); err != nil {
 		return err
 	}
 	return l.settle(ctx, out, f)
@@ -127,24 +127,31 @@ func entryOf(r publish.Row, d *decoder) (entry, error) {
 	if err != nil {
 		return e, err
 	}
-	sum := sha256.Sum256(d.appendKey(nil, c))
-	e.hash, e.keyed = keyHash(sum[:]), true
+	e.hash, e.keyed = d.hashOf(c.cells), true
 	return e, nil
 }
 
+func (d *decoder) hashOf(row []cell) keyHash {
+	sum := sha256.Sum256(d.appendKey(nil, change{cells: row}))
+	return keyHash(sum[:])
+}
+
 // `apply` processes some output rows against the ledger.
-func (l *ledger) apply(ctx context.Context, output []publish.Row, d *decoder, f func(record) error) (err error) {
+func (l *ledger) apply(ctx context.Context, output []publish.Row, reader *rowReader, f func(record) error) (err error) {
 	if len(output) == 0 {
 		return nil
 	}
 	entries := make([]entry, len(output))
 	for i, r := range output {
-		if entries[i], err = entryOf(r, d); err != nil {
+		if entries[i], err = entryOf(r, reader.decoder); err != nil {
 			return err
 		}
 	}
 	known, err := l.load(ctx, entries)
 	if err != nil {
+		return err
+	}
+	if err := reader.readCovered(ctx, entries, known); err != nil {
 		return err
 	}
 	for i := range entries {
@@ -162,14 +169,14 @@ func decide(known *candidates, e *entry, f func(record) error) error {
 		for _, c := range known.withdraw(e.mark.Stamp) {
 			r := e.Row
 			r.Key, r.Value = c.key, c.value
-			if err := f(record{Row: r}); err != nil {
+			if err := f(record{Row: r, stored: c.Origin == fromTable}); err != nil {
 				return err
 			}
 		}
 		return nil
 	case !e.keyed:
 	case e.mark == nil:
-		known.overwrite(e.hash)
+		known.overwrite(coveredRow(fromOutput, e.hash, e.Key, e.Value))
 	case !known.offer(&candidate{Row: *e.mark, hash: e.hash, key: e.Key, value: e.Value}):
 		return nil
 	}
@@ -225,6 +232,14 @@ func (l *ledger) store(ctx context.Context, known *candidates) error {
 		"SELECT $1, * FROM unnest($2, $3, $4, $5, $6, $7, $8, $9)", hashes, origins, versions, times, finals, withdrawn, keys, values).Err
 }
 
+// forgetFinal removes the rows that are final by the time $2, but keeps the newest for each key that still has provisional rows.
+const forgetFinal = `DELETE FROM holdfast_provisional WHERE ctid = ANY (ARRAY(
+	SELECT ctid FROM (
+		SELECT ctid, final_at, max(final_at) OVER (PARTITION BY key_hash) > $2 AS covered,
+			row_number() OVER (PARTITION BY key_hash ORDER BY final_at > $2, result_time DESC, version DESC) AS age
+		FROM holdfast_provisional WHERE sink = $1 AND NOT withdrawn) ranked
+	WHERE final_at <= $2 AND (age > 1 OR NOT covered)))`
+
 // settle removes from the ledger the rows that have become final. It also deletes the withdrawn rows for which no replacement can
 // still be in flight.
 func (l *ledger) settle(ctx context.Context, out *publish.Output, f func(record) error) error {
@@ -233,7 +248,7 @@ func (l *ledger) settle(ctx context.Context, out *publish.Output, f func(record)
 	if last.Watermark != nil {
 		final = *last.Watermark
 	}
-	if r := l.run(ctx, "DELETE FROM holdfast_provisional WHERE sink = $1 AND final_at <= $2 AND NOT withdrawn", final); r.Err != nil {
+	if r := l.run(ctx, forgetFinal, final); r.Err != nil {
 		return r.Err
 	}
 	if !last.InFlight {

@@ -63,6 +63,24 @@ func TestU4_UpsertsTakeWithdrawals(t *testing.T) {
 			{output: output(stamped(1, 1, 7, 1)), want: []string{"7|1"}},
 			{output: output(publishtest.Rows(`{"id":7,"n":5}`), withdrawal(1, 1)), want: []string{"7|5"}},
 		},
+		"a final row of an earlier commit comes back": {
+			{output: output(publishtest.Rows(`{"id":7,"n":5}`)), want: []string{"7|5"}},
+			{output: output(stamped(1, 1, 6, 1), stamped(1, 1, 7, 1)), want: []string{"6|1", "7|1"}},
+			{output: output(stamped(1, 2, 7, 2), withdrawal(1, 1)), want: []string{"7|2"}},
+			{output: output(withdrawal(1, 2)), want: []string{"7|5"}},
+		},
+		"final rows of the same commit come back": {
+			{
+				output: output(publishtest.Rows(`{"id":7,"n":5}`), stamped(1, 1, 7, 1), publishtest.Rows(`{"id":8,"n":6}`), stamped(1, 1, 8, 1)),
+				want:   []string{"7|1", "8|1"},
+			},
+			{output: output(withdrawal(1, 1)), want: []string{"7|5", "8|6"}},
+		},
+		"the newest row that has become final comes back": {
+			{output: output(publishtest.Rows(`{"id":7,"n":5}`), stamped(1, 1, 7, 1), stamped(2, 1, 7, 2), stamped(3, 1, 7, 3)), want: []string{"7|3"}},
+			{dataTime: 2, want: []string{"7|3"}},
+			{output: output(withdrawal(3, 1)), dataTime: 2, want: []string{"7|2"}},
+		},
 		"a row that has become final is forgotten": {
 			{output: output(stamped(1, 1, 7, 1), stamped(3, 1, 8, 1)), want: []string{"7|1", "8|1"}},
 			{dataTime: 2, want: []string{"7|1", "8|1"}},
@@ -81,4 +99,27 @@ func TestU4_UpsertsTakeWithdrawals(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestU4_ACoveredRowComesBackAsItWas(t *testing.T) {
+	d := start(t)
+	d.Query(t, `CREATE TYPE mood AS ENUM ('ok');
+		CREATE TABLE t (id mood PRIMARY KEY, data bytea, doc jsonb, tags text[], at timestamptz, ratio float8, empty text, missing text, other int);
+		INSERT INTO t VALUES ('ok', '\x00ff', '"ä"', '{"a\"",NULL}', '2026-01-01 00:00:00.000001Z', 0.1::float8 + 0.2, '', NULL, 4)`)
+	const query = "SELECT t::text FROM t"
+	before := d.Query(t, query)
+	sink := d.sink("t", "key", "id")
+	sink.Policy = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER, Share: 1}
+	sink.Publish(t)
+	provisional := func(id string) *holdfastv1.OutputBatch {
+		row := `{"id":"` + id + `","data":null,"doc":1,"tags":[],"at":null,"ratio":1,"empty":"x","missing":"x"}`
+		return withStamp(publishtest.Rows(row), stamp.Stamp{Origin: stamp.Origin{1}, Version: 1})
+	}
+	sink.Complete(t, provisional("no mood"), provisional("ok"))
+	sink.AwaitPublished(t, 1)
+	d.expect(t, "SELECT missing FROM t", "x")
+	sink.Complete(t, withdrawal(1, 1))
+	sink.AwaitPublished(t, 2)
+	d.expect(t, query, before...)
+	d.expect(t, "SELECT count(*) FROM holdfast_provisional", "0")
 }

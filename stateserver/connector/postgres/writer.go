@@ -36,6 +36,8 @@ type writer struct {
 	escapes bool
 	// `ledger` is nil if the sink has no key.
 	ledger *ledger
+	// `drain` writes the records that tryFolded or writeChunks has buffered so far.
+	drain func() error
 
 	ordering ordering
 	// hasRuns is set while changes are written in several runs (see ordering.runs). Small statements are then queued in the field
@@ -87,6 +89,8 @@ func (w *writer) writeOutput(ctx context.Context) error {
 type record struct {
 	publish.Row
 	removes bool
+	// `stored` is set for a covered row that was read from the table.
+	stored bool
 }
 
 // `records` calls f for each record to write, in order. It also updates the ledger, and may be called again after a rollback.
@@ -95,7 +99,8 @@ func (w *writer) records(ctx context.Context, f func(record) error) error {
 		f = w.withFormerKeys(f)
 	}
 	if w.ledger != nil {
-		return w.ledger.resolve(ctx, w.out, newDecoder(w.table, w.to.Converter(), w.to.Settings), f)
+		queries := &writer{decoder: newDecoder(w.table, w.to.Converter(), w.to.Settings), to: w.to}
+		return w.ledger.resolve(ctx, w.out, &rowReader{queries, w.drain}, f)
 	}
 	return w.out.Rows(ctx, func(r publish.Row) error {
 		if r.Stamp != nil && r.Key == nil && r.Value == nil { // a withdrawal, for a sink that was redirected to append
@@ -109,7 +114,7 @@ func (w *writer) records(ctx context.Context, f func(record) error) error {
 // of the former key.
 func (w *writer) withFormerKeys(f func(record) error) func(record) error {
 	return func(r record) error {
-		if former := w.formerRow(r.Value); former != nil && !r.removes {
+		if former := w.formerRow(r.Value); former != nil && !r.removes && !r.stored {
 			deletion := r
 			deletion.Key, deletion.Value = former, nil
 			if err := f(deletion); err != nil {
@@ -127,6 +132,12 @@ func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 		limit := w.room(foldingBytes)
 		w.reserve(limit / 2)
 		f := w.newFolding()
+		w.drain = func() error {
+			err := w.executeFolded(ctx, f)
+			f = w.newFolding()
+			w.reset()
+			return err
+		}
 		err := w.records(ctx, func(r record) error {
 			c, err := w.decode(r)
 			if err != nil {
@@ -138,10 +149,9 @@ func (w *writer) tryFolded(ctx context.Context) (bool, error) {
 			}
 			f.compact()
 			if f.memory() > limit/2 {
-				err, f = w.executeFolded(ctx, f), w.newFolding()
-				w.reset()
+				return w.drain()
 			}
-			return err
+			return nil
 		})
 		if err != nil {
 			return err
@@ -166,6 +176,12 @@ func (w *writer) writeChunks(ctx context.Context, records func(context.Context, 
 	limit = w.room(limit)
 	chunk := make([]change, 0, min(int(w.out.Records()), limit/overhead/2))
 	w.reserve(limit / 4)
+	w.drain = func() error {
+		err := w.applyChunk(ctx, chunk)
+		chunk, size = chunk[:0], 0
+		w.reset()
+		return err
+	}
 	err := records(ctx, func(r record) error {
 		if reason, found := w.culprits[r.id()]; found {
 			return w.reject(ctx, r, reason)
@@ -178,9 +194,7 @@ func (w *writer) writeChunks(ctx context.Context, records func(context.Context, 
 		}
 		size += len(r.Key) + len(r.Value) + overhead
 		if err == nil && size+len(w.text) >= limit {
-			err = w.applyChunk(ctx, chunk)
-			chunk, size = chunk[:0], 0
-			w.reset()
+			return w.drain()
 		}
 		return err
 	})
