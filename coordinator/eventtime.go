@@ -512,7 +512,7 @@ func describeTime(a *holdfastv1.Assign, j jobState, v vertexState) {
 	}
 	for _, c := range j.Restore.GetClosedWindows() {
 		if slices.Contains(v.Chain, c.OperatorUid) {
-			a.ClosedWindows = append(a.ClosedWindows, proto.CloneOf(c))
+			a.ClosedWindows = append(a.ClosedWindows, assignedClosedWindows(j.Spec, c))
 		}
 	}
 }

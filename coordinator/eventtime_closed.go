@@ -25,7 +25,7 @@ func (view *View) closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*ho
 		timed := o.Definition.Windows != nil && slices.ContainsFunc(times, func(t *internalv1.RestoredTime) bool { return t.OperatorUid == o.Uid })
 		closed := &holdfastv1.ClosedWindows{OperatorUid: o.Uid, ThroughMs: math.MinInt64, EndedThroughMs: endedThrough(j, c, o.Uid)}
 		if timed {
-			closed.ThroughMs, closed.UnstampedThroughMs = view.givenUpThrough(j, times, o), unstampedThrough(j, o.Uid)
+			closed.ThroughMs, closed.UnstampedThroughMs = givenUpThrough(j, times, o), unstampedThrough(j, o.Uid)
 		}
 		closed.JumpedToMs = jumpedTo(j, c, o.Uid, o.Definition.Withdraws && ClosesByEventTime(o) && view.Has(feature.QuietJumps))
 		if timed || closed.EndedThroughMs != nil || closed.JumpedToMs != nil {
@@ -36,15 +36,12 @@ func (view *View) closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*ho
 }
 
 // givenUpThrough returns the last millisecond of the newest window that an operator has discarded.
-func (view *View) givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.Operator) int64 {
+func givenUpThrough(j jobState, times []*internalv1.RestoredTime, o *holdfastv1.Operator) int64 {
 	horizon, data := restoredTimes(&internalv1.Restore{Times: times}, []string{o.Uid}, true)
 	if !o.Definition.LateOutput || o.Definition.Withdraws {
 		horizon = data
 	}
 	lateness := int64(o.Definition.AllowedLatenessMs + o.Definition.DataTimeLagMs)
-	if o.Definition.Withdraws && view.Has(feature.SessionEnds) {
-		lateness += max(resultflow.Of(j.Spec)[o.Uid].OwnLag-int64(o.Definition.AllowedLatenessMs), 0)
-	}
 	through := max(horizon, math.MinInt64+lateness) - lateness
 	for _, before := range j.Restore.GetClosedWindows() {
 		if before.OperatorUid == o.Uid {
@@ -52,6 +49,18 @@ func (view *View) givenUpThrough(j jobState, times []*internalv1.RestoredTime, o
 		}
 	}
 	return through
+}
+
+// assignedClosedWindows returns the closed windows of an operator as its client gets them. Restore points leave out the extra
+// millisecond for which a client with withdrawals keeps a session.
+func assignedClosedWindows(s *holdfastv1.JobSpec, stored *holdfastv1.ClosedWindows) *holdfastv1.ClosedWindows {
+	closed, o := proto.CloneOf(stored), resultflow.Of(s)[stored.OperatorUid]
+	byOlderClient := closed.UnstampedThroughMs != nil && closed.ThroughMs <= *closed.UnstampedThroughMs
+	keptLonger := o.Definition.GetWithdraws() && uint64(o.OwnLag) > o.Definition.GetAllowedLatenessMs()
+	if keptLonger && !byOlderClient && closed.ThroughMs > math.MinInt64 {
+		closed.ThroughMs--
+	}
+	return closed
 }
 
 // unstampedThrough returns the time up to which a window operator had emitted unstamped results before the job j began. Such

@@ -94,6 +94,5 @@ const (
 	OrderedTables    Feature = 12 // the stream of a table join waits for a table from the same database
 	SQLJobs          Feature = 12 // the nodes run jobs from stored plans, with aligned checkpoints
 	FunctionKinds    Feature = 12 // inputs name the kinds of functions that their records have passed
-	SessionEnds      Feature = 12 // a restore keeps a session for the same extra millisecond as a running job
 	OwnPolicies      Feature = 12 // a job that skips records does not skip one whose failure the program has reported
 )
