@@ -39,6 +39,7 @@ func (r *Rig) deploy(nodes, version int) *deployment {
 		cfg.Connector.AllowNoLogin = true
 		// The machine is always busy, and nothing but a case's history is to end an attempt.
 		cfg.HeartbeatInterval, cfg.SessionTimeout, cfg.StatusInterval = time.Second, 30*time.Second, 200*time.Millisecond
+		cfg.Raft.LogStoreDeadline = time.Minute
 		cfg.Raft.HeartbeatTimeout, cfg.Raft.ElectionTimeout, cfg.Raft.LeaderLease = time.Second, time.Second, time.Second
 		if nodes == 1 { // it waits for nobody
 			cfg.Raft.HeartbeatTimeout, cfg.Raft.ElectionTimeout, cfg.Raft.LeaderLease = time.Second/5, time.Second/5, time.Second/5
