@@ -90,6 +90,7 @@ func (x *index) setTimer(origin stamp.Origin, at int64, set bool) error {
 
 // `count` adds `bytes`, which may be negative, to the size of the inputs with timestamp `at`.
 func (x *index) count(at int64, bytes int) {
+	bytes = max(bytes, -x.bytes[at]) // restored inputs are counted only by their timers
 	x.bytes[at] += bytes
 	x.used += bytes
 }

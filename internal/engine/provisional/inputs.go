@@ -161,9 +161,7 @@ func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
 	if rt.CheckValueBytes(size) != nil || len(a.Replaced) == 0 && !p.index.hasRoom() {
 		return false, p.overflow(a.input.Time)
 	}
-	if len(a.Replaced) == 0 {
-		p.index.count(a.input.Time, inputBytes+len(p.op.Key)+len(data))
-	}
+	p.index.count(a.input.Time, p.sizeOf(&a.input))
 	switch err := p.values.Put(key, value); {
 	case err != nil, len(a.Replaced) > 0: // the index already lists the key
 		return true, err
@@ -261,8 +259,14 @@ func (p *Inputs) takeOrigin(first *Input) ([]Input, error) {
 		}
 		inputs = append(inputs, *in)
 	}
+	for i := range inputs {
+		p.index.count(first.Time, -p.sizeOf(&inputs[i]))
+	}
 	return inputs, p.remove(inputs)
 }
+
+// sizeOf returns the approximate size of an input in state.
+func (p *Inputs) sizeOf(in *Input) int { return inputBytes + len(p.op.Key) + len(in.Data) }
 
 func (p *Inputs) remove(inputs []Input) error {
 	for i := range inputs {
@@ -364,7 +368,7 @@ func (p *Inputs) Replace(in Input, data []byte) error {
 // Forget removes inputs before they are final. Later withdrawals do not find those inputs.
 func (p *Inputs) Forget(inputs []Input) error {
 	for _, in := range inputs {
-		p.index.count(in.Time, -inputBytes-len(p.op.Key)-len(in.Data))
+		p.index.count(in.Time, -p.sizeOf(&in))
 		if err := errors.Join(p.values.Remove(in.key()), p.index.remove(in.Origin, in.Time)); err != nil {
 			return err
 		}
@@ -391,6 +395,7 @@ func (p *Inputs) drop(t *Timer) ([]Input, error) {
 	if err != nil || first == nil || first.Version > t.version {
 		return nil, err
 	}
+	p.index.count(first.Time, inputBytes+len(p.op.Key)) // the origin's timer stays
 	return p.takeOrigin(first)
 }
 

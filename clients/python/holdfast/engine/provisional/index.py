@@ -37,6 +37,7 @@ class Index:
 
     def count(self, time: int, size: int) -> None:
         """Adjusts the recorded size of the inputs at the given timestamp. The number of bytes may be negative."""
+        size = max(size, -self._bytes[time])  # restored inputs are counted only by their timers
         self._bytes[time] += size
         self._used += size
 

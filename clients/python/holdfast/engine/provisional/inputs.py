@@ -116,7 +116,7 @@ class Inputs:
             self._overflow(new.time)
             return False
         self.replace(new, data)
-        self._index.count(new.time, 0 if admitted.replaced else len(data) + ENTRY_BYTES)
+        self._index.count(new.time, len(data) + ENTRY_BYTES)
         if admitted.first is not None:
             self.replace(admitted.first._replace(total=admitted.first.total + 1), admitted.first.data)
         elif not admitted.replaced:  # otherwise the index already has the key
@@ -162,6 +162,7 @@ class Inputs:
         inputs = [first, *filter(None, (self._get(first._replace(number=number).key()) for number in range(1, first.total)))]
         for kept in inputs:
             self._map.remove(kept.key())
+            self._index.count(kept.time, -len(kept.data) - ENTRY_BYTES)
         return inputs
 
     def _take(self, keys: list[bytes]) -> list[Input]:
@@ -225,7 +226,10 @@ class Inputs:
         if not self.exist or timer.kind is not DROP_TIMER or timer.subject is None:
             return []
         first = self._get(_KEY.pack(timer.subject + SIGN, timer.origin, 0))
-        return [] if first is None or first.version > timer.version else self._take_origin(first)
+        if first is None or first.version > timer.version:
+            return []
+        self._index.count(first.time, ENTRY_BYTES)  # the origin's timer stays
+        return self._take_origin(first)
 
     def take_final(self, timestamp: int) -> list[Input]:
         """Removes and returns the inputs that are final as of the timer's timestamp."""
