@@ -112,6 +112,7 @@ class HostStream:
 
     def __init__(self):
         self.outgoing, self.received, self.heartbeats, self.token = queue.SimpleQueue(), queue.Queue(), queue.Queue(), 0
+        self.early_output = []
         self.refusal = None  # a reason and its metadata, for the end of the stream
         self.in_hand, self.progress = [], pb.SourceProgress()  # offsets of each heartbeat, and what the newest one says
 
@@ -137,7 +138,13 @@ class HostStream:
         self.outgoing.put(pb.HostMessage(**message))
 
     def expect(self, kind):
+        """Returns the next message. A slow client sends an input's output before it reports the input, so that output waits."""
+        if kind == "sink_output" and self.early_output:
+            return self.early_output.pop(0)
         message = self.received.get(timeout=DEADLINE)
+        while kind == "input_processed" and message and message.HasField("sink_output"):
+            self.early_output.append(message.sink_output)
+            message = self.received.get(timeout=DEADLINE)
         got = message.WhichOneof("message") if message else "the end"
         assert got == kind, f"{got} came, and {kind} was expected: {message}"
         return getattr(message, kind)
