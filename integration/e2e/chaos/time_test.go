@@ -109,7 +109,7 @@ func TestTime_ContinuesInAnotherLanguage(t *testing.T) {
 // timeTest is a test for eachKind. begin starts the programs.
 type timeTest func(t *testing.T, feed *eventtime.Feed, begin func(change func(*eventtime.Run)) []*eventtime.Run)
 
-// eachKind calls a test with a program of each shape, for each language, in one chain and behind an exchange.
+// eachKind runs a test on all programs, in each language, at parallelism 1 and 4.
 func eachKind(t *testing.T, test timeTest) {
 	shapes := harness.Shapes(program.Shapes())
 	for _, language := range eventtime.Languages() {
