@@ -51,6 +51,7 @@ func TestOfClient_IsTheEditionOfItsRelease(t *testing.T) {
 	for client, want := range map[string]string{
 		"holdfast-go 0.1.0": Release020, "holdfast-python 0.2.0": Release020, "holdfast-java 0.2.0": Release020, "holdfast-typescript 0.2.9": Release020,
 		"holdfast-python 0.3.0": Release030, "holdfast-go 0.3.1-next": Release030,
+		"holdfast-go 0.4.0": Release030, "holdfast-python 0.4.0": Release030, "holdfast-java 0.4.0": Release030, "holdfast-typescript 0.4.0": Release030,
 		"ruby 0.1.0": Unnamed, "holdfast-go dev": Unnamed, "": Unnamed,
 	} {
 		if got := OfClient(client); got != want {
@@ -63,6 +64,7 @@ func TestOfClient_IsTheEditionOfItsRelease(t *testing.T) {
 func TestOfSnapshot_IsNamedOrThatOfTheWriter(t *testing.T) {
 	for _, c := range []struct{ writer, named, want string }{
 		{"0.1.0", "", Release020}, {"0.2.0", "", Release020}, {"0.3.0", "", Release030}, {"9.0.0", "", Release030}, {"9.0.0", Release020, Release020},
+		{"0.4.0", "", Release030}, {"0.4.0", Release020, Release020},
 	} {
 		m := &holdfastv1.CheckpointMetadata{HoldfastVersion: c.writer, Operators: []*holdfastv1.OperatorSnapshot{{Operator: files("in", c.named)}}}
 		if got := OfSnapshot(m); got != c.want {
