@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"github.com/holdfast-io/holdfast/internal/machine"
 )
 
@@ -54,7 +57,7 @@ func (c *cluster) killLeader(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	s, err := c.openSlot(ctx, others[0].address, 0)
+	s, err := c.openSlotPatiently(ctx, others[0].address)
 	if err != nil {
 		return 0, err
 	}
@@ -84,6 +87,20 @@ func (c *cluster) killLeader(ctx context.Context) (time.Duration, error) {
 		return 0, err
 	}
 	return gap, c.local.WaitServing(ctx, startLimit, leader.name)
+}
+
+// openSlotPatiently opens a slot on a node that may have just started. Such a node refuses streams until it has caught up.
+func (c *cluster) openSlotPatiently(ctx context.Context, address string) (*slot, error) {
+	give := time.Now().Add(c.patience())
+	for {
+		s, err := c.openSlot(ctx, address, 0)
+		if status.Code(err) != codes.Unavailable || time.Now().After(give) {
+			return s, err
+		}
+		if err := pause(ctx, 100*time.Millisecond); err != nil {
+			return nil, err
+		}
+	}
 }
 
 // firstCommit sends flushes and returns the time since killed of the first ack of
