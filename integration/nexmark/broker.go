@@ -54,7 +54,8 @@ func freeKafkaPort() (int, error) {
 // input is a topic or a file with events, and the results that the queries must have over it.
 type input struct {
 	topic, file string
-	expected    map[string]oracle.Result
+	// expected has the results of one job.
+	expected map[string]oracle.Result
 }
 
 // prepare writes an input, and computes the results of the queries.

@@ -23,6 +23,7 @@ type entrant struct {
 	// dir is empty while the entrant is closed.
 	dir       string
 	endpoints endpoints
+	cleanups  []func()
 	meter     *meter
 	cluster   *cluster
 	program   *program
@@ -38,7 +39,10 @@ func (e *entrant) subject() subject {
 func (e *entrant) input() *input { return e.bench.inputs[e.row.input(e.events)] }
 
 func (e *entrant) repeats() bool {
-	return e.system.laps && !e.row.ofConnectors() && e.bench.steady > 0
+	if e.row.ofConnectors() {
+		return e.system.jvm
+	}
+	return e.system.laps && e.bench.steady > 0
 }
 
 // measure runs one turn, and writes its figures into t.
@@ -60,11 +64,11 @@ func (e *entrant) measure(f *fixtures, t *turn) (err error) {
 	case e.row.query == idle:
 		err = rest(ctx, e.meter, t)
 	case e.repeats():
-		err = e.runLaps(ctx, t)
+		err = e.runLaps(ctx, f, t)
 	case e.system.timesWholeJobs(e.row):
-		return e.runWholeJobs(ctx, t)
+		return e.runWholeJobs(ctx, f, t)
 	default:
-		err = e.runJob(ctx, t, e.dir, e.events/2)
+		err = e.runJob(ctx, f, t, e.dir, e.events/2)
 	}
 	t.PeakBytes = e.meter.peaks.sum()
 	return err
@@ -81,6 +85,7 @@ func (e *entrant) open(ctx context.Context, f *fixtures) (err error) {
 	e.endpoints = endpoints{}
 	if e.row.ofConnectors() {
 		e.endpoints = startEndpoints(f, e.row.query, e.input(), e.dir)
+		e.cleanups = f.keep()
 	}
 	e.meter = &meter{database: e.endpoints.database, peaks: peaks{}}
 	if !e.system.nodes {
@@ -101,20 +106,25 @@ func (e *entrant) close() error {
 		err = errors.Join(err, e.cluster.stop())
 		e.cluster = nil
 	}
+	cleanUp(e.cleanups)
+	e.cleanups = nil
 	err = errors.Join(err, os.RemoveAll(e.dir))
 	e.dir = ""
 	return err
 }
 
-// runLaps times laps until they add up to the flag -steady.
-func (e *entrant) runLaps(ctx context.Context, t *turn) error {
+// runLaps times laps until they add up to the flag -steady. A query over orders has one lap in a turn, as in the other systems.
+func (e *entrant) runLaps(ctx context.Context, f *fixtures, t *turn) error {
 	if e.program == nil {
-		if err := e.warmUp(ctx); err != nil {
+		if err := e.warmUp(ctx, f); err != nil {
 			return err
 		}
 	}
+	if e.row.ofConnectors() {
+		return e.runLap(ctx, f, t, 0)
+	}
 	for t.Seconds < e.bench.steady.Seconds() {
-		if err := e.runLap(ctx, t, e.events/10); err != nil {
+		if err := e.runLap(ctx, f, t, e.events/10); err != nil {
 			return err
 		}
 	}
@@ -122,13 +132,13 @@ func (e *entrant) runLaps(ctx context.Context, t *turn) error {
 }
 
 // warmUp starts the program, and runs laps that do not count: one, or for a JVM as many as the flag -warm-up needs.
-func (e *entrant) warmUp(ctx context.Context) error {
+func (e *entrant) warmUp(ctx context.Context, f *fixtures) error {
 	if err := e.startProgram(e.dir); err != nil {
 		return err
 	}
 	var warm turn
 	for warm.Laps == 0 || e.system.jvm && warm.Seconds < e.bench.warmUp.Seconds() {
-		if err := e.runLap(ctx, &warm, 0); err != nil {
+		if err := e.runLap(ctx, f, &warm, 0); err != nil {
 			return err
 		}
 	}
@@ -136,14 +146,14 @@ func (e *entrant) warmUp(ctx context.Context) error {
 }
 
 // runWholeJobs starts the program again and again, each time without state, until its jobs add up to the flag -steady.
-func (e *entrant) runWholeJobs(ctx context.Context, t *turn) error {
+func (e *entrant) runWholeJobs(ctx context.Context, f *fixtures, t *turn) error {
 	for t.Laps == 0 || t.Seconds < e.bench.steady.Seconds() {
 		dir := filepath.Join(checkpointsIn(e.dir), fmt.Sprint("lap-", t.Laps)) // the nodes may write only there
 		if err := os.MkdirAll(checkpointsIn(dir), 0o755); err != nil {
 			return err
 		}
 		e.meter.program, e.meter.peaks = nil, peaks{}
-		if err := e.runJob(ctx, t, dir, 0); err != nil {
+		if err := e.runJob(ctx, f, t, dir, 0); err != nil {
 			return err
 		}
 		t.PeakBytes = max(t.PeakBytes, e.meter.peaks.sum())
@@ -152,26 +162,31 @@ func (e *entrant) runWholeJobs(ctx context.Context, t *turn) error {
 }
 
 // runJob runs the program for a single lap.
-func (e *entrant) runJob(ctx context.Context, t *turn, dir string, untimed int64) error {
+func (e *entrant) runJob(ctx context.Context, f *fixtures, t *turn, dir string, untimed int64) error {
 	if err := e.startProgram(dir); err != nil {
 		return err
 	}
-	if err := e.runLap(ctx, t, untimed); err != nil {
+	if err := e.runLap(ctx, f, t, untimed); err != nil {
 		return err
 	}
 	return e.stopProgram()
 }
 
 // runLap runs one job, checks its result, and adds the part after the untimed events to t.
-func (e *entrant) runLap(ctx context.Context, t *turn, untimed int64) error {
+func (e *entrant) runLap(ctx context.Context, f *fixtures, t *turn, untimed int64) error {
 	l, err := e.program.nextLap(ctx, e.events, untimed)
 	if err != nil {
 		return err
 	}
 	if e.endpoints.written != nil {
-		l.result, t.Files = e.endpoints.written()
+		l.result, t.Files = e.endpoints.written(f)
 	}
-	if expected := e.input().expected[e.row.query]; l.result != expected {
+	expected := e.input().expected[e.row.query]
+	if e.row.ofConnectors() && !e.repeats() { // the result includes the job with which the program has warmed up
+		expected.Count *= 2
+		expected.Sum *= 2
+	}
+	if l.result != expected {
 		return fmt.Errorf("expected the result %+v, got %+v", expected, l.result)
 	}
 	t.add(l.from, l.to, l.timed)

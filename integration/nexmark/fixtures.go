@@ -25,10 +25,21 @@ func withFixtures(ctx context.Context, use func(*fixtures) error) error {
 		f.err = use(f)
 	}()
 	<-done
-	for _, cleanup := range slices.Backward(f.cleanups) {
+	cleanUp(f.cleanups)
+	return f.err
+}
+
+// keep lets the fixtures that have started so far outlive the turn. The caller must pass the result to cleanUp.
+func (f *fixtures) keep() []func() {
+	kept := f.cleanups
+	f.cleanups = nil
+	return kept
+}
+
+func cleanUp(cleanups []func()) {
+	for _, cleanup := range slices.Backward(cleanups) {
 		cleanup()
 	}
-	return f.err
 }
 
 func (f *fixtures) Helper()                         {}

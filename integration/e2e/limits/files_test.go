@@ -81,7 +81,7 @@ func TestLargeFiles_WriteTenMillionRows(t *testing.T) {
 				sink := filesystem.NewSink(dir+"/out", f.WithColumns(format.ColumnsOf[order]())).WithFileSize(4 << 30)
 				holdfast.SinkTo(rows, "out", sink, holdfast.ToRow[order])
 			})
-			want := oracle.ExpectOfOrders(largeRows, 1)["append"]
+			want := oracle.ExpectOfOrders(largeRows)["append"]
 			got := rowstest.DuckDB(t, "SELECT "+oracle.Digest+" AS digest, count(DISTINCT filename) AS files FROM read_"+name+"(?)", dir+"/out/*."+name)
 			rowstest.Equal(t, "the output", got, []string{fmt.Sprintf(`{"digest":"%d %d","files":1}`, want.Count, want.Sum)})
 		})

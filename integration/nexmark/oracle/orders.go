@@ -2,7 +2,7 @@ package oracle
 
 import "github.com/holdfast-io/holdfast/integration/nexmark/generator"
 
-// ConnectorQueries are the names of the queries over orders. A program runs such a query twice, over the same orders.
+// ConnectorQueries are the names of the queries over orders. A program runs such a query several times, over the same orders.
 var ConnectorQueries = []string{"append", "upsert", "parquet", "avro", "avro-nodes", "avro-key", "csv"}
 
 // Digest is the SQL, for PostgreSQL and DuckDB, that makes a Result of the rows that a query has written. Every column counts in the sum.
@@ -17,8 +17,8 @@ func digest(o generator.Order) int64 {
 	return sum + int64(len(o.Product)*int(o.Product[0])+len(o.Note)*int(o.Note[0])+int(o.Country[0]))
 }
 
-// ExpectOfOrders returns the result of each of [ConnectorQueries], for some passes over n orders.
-func ExpectOfOrders(n, passes int64) map[string]Result {
+// ExpectOfOrders returns the result of each of [ConnectorQueries], for one job over n orders.
+func ExpectOfOrders(n int64) map[string]Result {
 	var all, newest, counted Result
 	counts, last := map[int64]int64{}, map[int64]int64{}
 	for o := range generator.Orders(n) {
@@ -30,9 +30,8 @@ func ExpectOfOrders(n, passes int64) map[string]Result {
 	for _, sum := range last {
 		newest.add(sum)
 	}
-	total := func(r Result) Result { return Result{passes * r.Count, passes * r.Sum} }
 	return map[string]Result{
-		"append": total(all), "upsert": total(newest), "parquet": total(all),
-		"avro": total(counted), "avro-nodes": total(counted), "avro-key": total(counted), "csv": total(counted),
+		"append": all, "upsert": newest, "parquet": all,
+		"avro": counted, "avro-nodes": counted, "avro-key": counted, "csv": counted,
 	}
 }

@@ -1,12 +1,14 @@
+import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
+import java.io.InputStreamReader;
 import java.io.OutputStream;
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
 import java.time.Instant;
 import java.time.ZoneOffset;
-import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.avro.Schema;
 import org.apache.avro.generic.GenericRecord;
@@ -44,6 +46,8 @@ public class Connectors {
             "jdbc:postgresql://" + System.getenv("NEXMARK_DATABASE") + "/shop?user=postgres&reWriteBatchedInserts=true";
     private static final String UPSERT = " ON CONFLICT (customer) DO UPDATE SET "
             + "id, product, quantity, amount, discount, paid, note, placed, country".replaceAll("\\w+", "$0 = excluded.$0");
+    /** The table or directory that each job writes. The driver empties it between two jobs. */
+    private static final String OUTPUT = "measured";
     private static final AtomicLong READ = new AtomicLong();
     private static final AtomicLong RESULTS = new AtomicLong();
     private static final AtomicLong SUM = new AtomicLong();
@@ -104,28 +108,33 @@ public class Connectors {
         env = Engine.environment(args[3], args[4]).enableCheckpointing(1000).setParallelism(Integer.parseInt(args[7]));
     }
 
-    /** The arguments are: servers topic query backend dir job events parallelism. */
+    /** The arguments are: servers topic query backend dir job events parallelism. Each line of the input starts another job. */
     public static void main(String[] args) throws Exception {
-        for (String pass : List.of("warm", "measured")) {
-            new Connectors(args).execute(pass);
+        BufferedReader stdin = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
+        int lap = 1;
+        try (Engine engine = new Engine()) {
+            do {
+                engine.execute(new Connectors(args).job(), args[5] + "-" + lap++);
+                READ.set(0);
+                System.out.println("RESULT " + RESULTS.getAndSet(0) + " " + SUM.getAndSet(0));
+            } while (stdin.readLine() != null);
         }
-        System.out.println("RESULT " + RESULTS + " " + SUM);
     }
 
-    private void execute(String pass) throws Exception {
+    private StreamExecutionEnvironment job() throws Exception {
         switch (args[2]) {
-            case "append" -> orders().sinkTo(insert(pass, "").buildExactlyOnce(
+            case "append" -> orders().sinkTo(insert("").buildExactlyOnce(
                     JdbcExactlyOnceOptions.builder().withTransactionPerConnection(true).build(), Connectors::xaSource));
-            case "upsert" -> orders().sinkTo(insert(pass, UPSERT).buildAtLeastOnce(
+            case "upsert" -> orders().sinkTo(insert(UPSERT).buildAtLeastOnce(
                     new JdbcConnectionOptions.JdbcConnectionOptionsBuilder().withUrl(DATABASE).build()));
-            case "parquet" -> ParquetFiles.write(orders(), new Path(DATA, pass));
+            case "parquet" -> ParquetFiles.write(orders(), new Path(DATA, OUTPUT));
             case "avro", "avro-nodes" -> count(avroCustomers(KnownSchema.SCHEMA));
             case "avro-key" -> count(avroCustomers(new Schema.Parser().parse(System.getenv("NEXMARK_KEY_SCHEMA"))));
             case "csv" -> count(file().map(order -> order.customer));
             default -> throw new IllegalArgumentException(
                     "the query must be append, upsert, parquet, avro, avro-nodes, avro-key or csv, got " + args[2]);
         }
-        env.execute(args[5] + "-" + pass);
+        return env;
     }
 
     private DataStream<Order> orders() {
@@ -148,9 +157,8 @@ public class Connectors {
     }
 
     private <T> DataStream<T> read(Source<T, ?, ?> source) {
-        long half = Long.parseLong(args[6]) / 2;
         return env.fromSource(source, WatermarkStrategy.noWatermarks(), "orders").filter(order -> {
-            if (READ.getAndIncrement() == half) {
+            if (READ.getAndIncrement() == 0) { // a job reads half as many orders as the row has events
                 System.out.println("HALF");
             }
             return true;
@@ -165,9 +173,9 @@ public class Connectors {
         }).print();
     }
 
-    private static JdbcSinkBuilder<Order> insert(String table, String onConflict) {
+    private static JdbcSinkBuilder<Order> insert(String onConflict) {
         return JdbcSink.<Order>builder().withExecutionOptions(JdbcExecutionOptions.builder().withBatchSize(5000).withMaxRetries(0).build())
-                .withQueryStatement("INSERT INTO " + table + " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)" + onConflict, Connectors::bind);
+                .withQueryStatement("INSERT INTO " + OUTPUT + " VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)" + onConflict, Connectors::bind);
     }
 
     private static void bind(PreparedStatement statement, Order order) throws SQLException {
