@@ -118,7 +118,7 @@ func BenchmarkGrowth(b *testing.B) {
 	warmUp := load{"", 400, 10, 25 * time.Millisecond}
 	warmUp.cost(large, many, fmt.Sprintf(statement, updates[0].table, updates[0].ids))
 	warmUp.cost(small, few, fmt.Sprintf(statement, updates[0].table, updates[0].ids))
-	for _, l := range []load{{"light", 40, 10, 100 * time.Millisecond}, {"medium", 140, 10, 25 * time.Millisecond}, {"full", 200, 100, 0}} {
+	for _, l := range []load{{"light", 40, 10, 100 * time.Millisecond}, {"full", 200, 100, 0}} {
 		for _, u := range updates {
 			update := fmt.Sprintf(statement, u.table, u.ids)
 			var ofSmall, ofLarge float64

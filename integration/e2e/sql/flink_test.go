@@ -47,10 +47,13 @@ func startFlinks(b *testing.B) (all []*flink) {
 
 // turn lets the process run during `work`.
 func (f *flink) turn(b *testing.B, work func()) {
-	require.NoError(b, f.process.Signal(syscall.SIGCONT))
+	f.resume(b)
 	work()
-	require.NoError(b, f.process.Signal(syscall.SIGSTOP))
+	f.pause(b)
 }
+
+func (f *flink) resume(b *testing.B) { require.NoError(b, f.process.Signal(syscall.SIGCONT)) }
+func (f *flink) pause(b *testing.B)  { require.NoError(b, f.process.Signal(syscall.SIGSTOP)) }
 
 // replaceJob cancels the current job, and starts a script unless that is empty.
 func (f *flink) replaceJob(b *testing.B, script string) {

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,7 @@ import (
 var (
 	lapEvents = flag.Int("sql.lap", 1_000_000, "the events in a lap of BenchmarkNexmark")
 	timedLaps = flag.Int("sql.laps", 3, "the laps of BenchmarkNexmark that count")
+	onRocksDB = flag.String("sql.rocksdb", "", "the queries of BenchmarkNexmark that Flink also runs on RocksDB, as in q3,q15 (default: all with state)")
 )
 
 // A new JVM reaches its steady rate after about warmEvents events.
@@ -52,15 +54,13 @@ func BenchmarkNexmark(b *testing.B) {
 	var ratios []float64
 	for i, q := range sqlsuite.Queries() {
 		if i == 0 {
-			for warm := 0; warm < warmEvents; warm += len(t.laps) * *lapEvents {
-				b.Run("warm-up", func(b *testing.B) { t.race(b, q, t.flinks) })
-			}
+			b.Run("warm-up", func(b *testing.B) { t.warmUp(b, q) })
 		}
 		if q.Name == "q6" { // Flink cannot run it
 			continue
 		}
 		flinks := t.flinks
-		if q.Stateless {
+		if q.Stateless || *onRocksDB != "" && !slices.Contains(strings.Split(*onRocksDB, ","), q.Name) {
 			flinks = flinks[:min(1, len(flinks))]
 		}
 		b.Run(q.Name, func(b *testing.B) { ratios = append(ratios, t.race(b, q, flinks)) })
@@ -88,27 +88,59 @@ type race struct {
 	ends map[int32]int64
 }
 
+func (t *track) newRace(b *testing.B, q sqlsuite.Query) *race {
+	return &race{track: t, Query: q, b: b, topic: t.kafka.Topic(q.Name, lapPartitions)}
+}
+
+// warmUp repeats all laps until each JVM has had warmEvents events.
+func (t *track) warmUp(b *testing.B, q sqlsuite.Query) {
+	var laps []lap
+	for len(laps)**lapEvents < warmEvents {
+		laps = append(laps, t.laps...)
+	}
+	r := t.newRace(b, q)
+	defer r.stop(t.flinks)
+	r.start(t.flinks, slices.Concat(laps...))
+}
+
+// start starts the query in all systems, which then read a lap that does not count. They do so side by side, to share their waits.
+func (r *race) start(flinks []*flink, untimed lap) {
+	for _, f := range flinks {
+		f.resume(r.b)
+		f.replaceJob(r.b, r.flinkScript(f.backend))
+	}
+	r.cluster.For(r.b).CommandLine().Must("sql", "--name", r.topic, "-p", "2", "-c", r.script(),
+		"--set", "execution.checkpointing.dir="+r.cluster.CheckpointDir(r.topic))
+	r.feedHoldfast(untimed)
+	for _, f := range flinks {
+		r.await(f.backend)
+	}
+	for _, f := range flinks {
+		f.pause(r.b)
+	}
+}
+
+// feedHoldfast appends a lap to the topic, and waits until Holdfast has published its output.
+func (r *race) feedHoldfast(l lap) {
+	l.appendTo(r.b, r.kafka, r.topic)
+	ends, err := r.kafka.Ends(r.topic, false)
+	require.NoError(r.b, err)
+	r.ends = ends
+	r.await("holdfast")
+	r.cluster.For(r.b).WaitJob(r.topic, "the output", published)
+}
+
 // race reports each system's events per core-second, and returns the ratio.
 func (t *track) race(b *testing.B, q sqlsuite.Query, flinks []*flink) float64 {
-	r := &race{track: t, Query: q, b: b, topic: t.kafka.Topic(q.Name, lapPartitions)}
-	t.cluster.For(b).CommandLine().Must("sql", "--name", r.topic, "-p", "2", "-c", r.script(), "--set", "execution.checkpointing.dir="+t.cluster.CheckpointDir(r.topic))
+	r := t.newRace(b, q)
 	defer r.stop(flinks)
-	for _, f := range flinks {
-		f.turn(b, func() { f.replaceJob(b, r.flinkScript(f.backend)) })
-	}
+	r.start(flinks, t.laps[0])
 	rates := map[string][]float64{}
-	for _, l := range t.laps {
+	for _, l := range t.laps[1:] {
 		measure := func(system string, pids []int, work func()) {
 			rates[system] = append(rates[system], float64(l.events())/processorTime(b, pids, work).Seconds())
 		}
-		measure("holdfast", pidsOf(t.cluster), func() {
-			l.appendTo(b, t.kafka, r.topic)
-			ends, err := t.kafka.Ends(r.topic, false)
-			require.NoError(b, err)
-			r.ends = ends
-			r.await("holdfast")
-			t.cluster.For(b).WaitJob(r.topic, "the output", published)
-		})
+		measure("holdfast", pidsOf(t.cluster), func() { r.feedHoldfast(l) })
 		for _, f := range flinks {
 			measure(f.backend, []int{f.process.Pid}, func() { f.turn(b, func() { r.await(f.backend) }) })
 		}
@@ -120,8 +152,8 @@ func (t *track) race(b *testing.B, q sqlsuite.Query, flinks []*flink) float64 {
 func report(b *testing.B, rates map[string][]float64) (ratio float64) {
 	medians := map[string]float64{}
 	for system, laps := range rates {
-		b.Logf("all laps of %s: %.0f", system, laps)
-		medians[system] = quantile(laps[1:], 0.5)
+		b.Logf("the laps of %s: %.0f", system, laps)
+		medians[system] = quantile(laps, 0.5)
 		b.ReportMetric(medians[system], system)
 	}
 	if len(medians) > 1 {

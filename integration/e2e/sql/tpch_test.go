@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -17,7 +18,7 @@ import (
 var tpchData = flag.String("sql.tpch", "", "the directory with TPC-H's tables in CSV, for BenchmarkTPCH")
 
 // A round has tpchTransactions transactions of about 100 rows.
-const tpchRounds, tpchTransactions = 3, 200
+const tpchRounds, tpchTransactions = 3, 100
 
 // BenchmarkTPCH compares the processor time of each view with that of REFRESH MATERIALIZED VIEW. A view's time includes all work of the
 // database, also for the transactions themselves.
@@ -28,6 +29,8 @@ func BenchmarkTPCH(b *testing.B) {
 	r := newRigWith(b, harness.Options{Flags: []string{"--debug-pprof"}},
 		"shared_buffers=2GB", "work_mem=256MB", "maintenance_work_mem=1GB", "max_wal_size=4GB", "max_parallel_workers_per_gather=0", "autovacuum=off")
 	r.loadTPCH()
+	scale, err := strconv.ParseFloat(r.must("SELECT count(*) / 10000.0 FROM supplier"), 64)
+	require.NoError(b, err)
 	var firsts []float64
 	for _, part := range strings.Split(readFile(b, "../../sqlcheck/testdata/tpch_queries.sql"), "-- Q")[1:] {
 		title, query, _ := strings.Cut(part, "\n")
@@ -36,6 +39,7 @@ func BenchmarkTPCH(b *testing.B) {
 			own := &rig{t: b, cluster: r.cluster.For(b), db: r.db, session: session{db: r.db}}
 			defer own.session.close()
 			firsts = append(firsts, own.timeView(b, "q"+number, query))
+			b.ReportMetric(scale, "scale")
 		})
 	}
 	fmt.Printf("geometric mean of the first results: %.1f refreshes\n", geometricMean(firsts))
