@@ -21,7 +21,8 @@ import (
 var (
 	turns    = flag.String("turns", "", "systems with sizes in GB, such as holdfast:1.2,flink:1.2")
 	built    = flag.String("programs", "", "the directory in which run.sh has built the programs")
-	window   = flag.Duration("window", 30*time.Second, "how long each throughput is measured")
+	window   = flag.Duration("window", 30*time.Second, "how long the throughput is measured; the other phases last in proportion")
+	brief    = flag.Bool("brief", false, "shorten what follows the throughput, and leave out the cold query and Flink's rescale")
 	patience = flag.Duration("patience", 20*time.Minute, "how long filling or restoring the state may take")
 	reportTo = flag.String("report", "", "a file for the results, in JSON")
 )
@@ -125,7 +126,11 @@ func (x *turn) flink() {
 		x.await(1, "CHECKPOINT", began)
 	}
 	x.steady(checkpoint, x.newest.Pid())
-	for _, name := range []string{"host", "version", "rescale"} {
+	changes := []string{"host", "version"}
+	if !*brief {
+		changes = append(changes, "rescale")
+	}
+	for _, name := range changes {
 		checkpoint()
 		x.change(name, func() { x.command(name) })
 	}
@@ -142,7 +147,7 @@ func (x *turn) holdfast() {
 		x.start(filepath.Join(*built, "job"), append(c.ClientEnv(), "HOLDFAST_RELEASE="+release), x.arguments()...)
 	}
 	measure := func(name string, do func()) {
-		x.RateAfter[name] = x.rate(x.change(name, do), *window)
+		x.RateAfter[name] = x.rate(x.change(name, do), phase(*window, *window/3))
 		x.t.Logf("%s: then %.2f of the throughput before", name, x.RateAfter[name]/x.RecordsPerSecond)
 		for _, i := range c.RunningNodes() {
 			mb := func(name string) float64 { return c.Metrics(i)["holdfast_stateserver_state_"+name+"_bytes"] / 1e6 }
@@ -169,7 +174,17 @@ func (x *turn) holdfast() {
 	measure("version", func() { start("2") })
 	measure("rescale", func() { c.CommandLine().Must("rescale", job, "updater", "--parallelism", "6") })
 	x.t.Logf("the largest node had %d MiB", x.NodeMemoryBytes>>20)
-	x.coldQuery(c)
+	if !*brief {
+		x.coldQuery(c)
+	}
+}
+
+// phase returns the length of a phase that the flag -brief shortens.
+func phase(full, short time.Duration) time.Duration {
+	if *brief {
+		return short
+	}
+	return full
 }
 
 // coldQuery measures the downloads for one key when no node has any file.
@@ -211,7 +226,7 @@ func (x *turn) slowCheckpoints(c *harness.Cluster) {
 	x.command("slow")
 	<-time.After(*window / 3)
 	x.checkpoint(c)
-	for end := time.Now().Add(*window); time.Now().Before(end); {
+	for end := time.Now().Add(phase(*window, *window/2)); time.Now().Before(end); {
 		next := time.After(3 * time.Second)
 		x.CheckpointMs = append(x.CheckpointMs, x.checkpoint(c))
 		<-next
