@@ -2,10 +2,11 @@
 # bench-figures.sh [SUITE...] - measures every published figure at the current commit, or only the named suites.
 # Run it again to continue after an interruption. Results collect in build/figures/COMMIT. Once all suites are there, they replace
 # docs/figures, and the tables of the pages are written. integration/nexmark/README.md lists the suites and what they need.
+# env: LARGE_STATE_GB, the sizes of the suite large-state, as in '12 1.2' (default: 12)
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-suites=(flink python sql sql-nexmark tpch postgres-source connectors avro avro-nodes failover jobs publish publish-half recovery large-state)
+suites=(flink python sql-nexmark connectors failover publish recovery jobs sql tpch large-state)
 commit=$(git rev-parse --short=8 HEAD)
 results=$PWD/build/figures/$commit
 
@@ -21,8 +22,8 @@ unchanged() {
 # check_needs SUITE
 check_needs() {
   case $1 in
-    flink | sql-nexmark | connectors | avro*) [ -d "${FLINK_LIB:-}" ] || fail "$1 needs FLINK_LIB, the directory with Flink's jars" ;;
-    tpch) [ -f "${TPCH_DIR:-}/lineitem.csv" ] || fail "tpch needs TPCH_DIR, the directory with the files of tpchgen-cli csv -s 1" ;;
+    flink | sql-nexmark | connectors) [ -d "${FLINK_LIB:-}" ] || fail "$1 needs FLINK_LIB, the directory with Flink's jars" ;;
+    tpch) [ -f "${TPCH_DIR:-}/lineitem.csv" ] || fail "tpch needs TPCH_DIR, the directory with the files of tpchgen-cli csv -s 0.1" ;;
   esac
 }
 
@@ -36,15 +37,16 @@ go_benchmarks() {
   local finished
   touch "$parts/benchmarks.txt"
   finished=$(sed -nE '/warm-up/d; s|^(Benchmark[[:alnum:]/]+).* ns/op.*|\1\\b|p' "$parts/benchmarks.txt" | paste -sd'|')
-  make -s "$1" TEST_ARGS="-v -skip='$finished' ${*:2}" | tee -a "$parts/benchmarks.txt"
+  make -s build
+  HOLDFAST_TEST_BIN=$PWD/bin make -s "$1" TEST_ARGS="-v -vet=off -skip='$finished' ${*:2}" | tee -a "$parts/benchmarks.txt"
 }
 
 large_state() {
   local gb system
-  for gb in 0.12 1.2 12; do
+  for gb in ${LARGE_STATE_GB:-12}; do
     for system in holdfast flink; do
       [ ! -f "$parts/$gb-$system.json" ] || continue
-      make -s bench-large-state LARGE_STATE_TURNS="$system:$gb" TEST_ARGS="-report $parts/unfinished"
+      make -s bench-large-state LARGE_STATE_TURNS="$system:$gb" TEST_ARGS="-vet=off -brief -report $parts/unfinished"
       mv "$parts/unfinished" "$parts/$gb-$system.json"
     done
   done
@@ -62,17 +64,16 @@ measure() {
     flink) by_turns bench-nexmark -steady 5s flink,go,java/headline/2000000 ;;
     # Pathway takes minutes for sessions.
     python) by_turns bench-nexmark -steady 10s -events 300000 python,python-sql,quix,bytewax,pathway/join,table python,quix,bytewax/sessions ;;
-    sql) go_benchmarks bench-sql "-bench='Latency|Growth'" ;;
-    sql-nexmark) go_benchmarks bench-sql -bench=Nexmark -sql.lap=240000 ;;
-    tpch) TPCH_DIR=$(realpath "$TPCH_DIR") go_benchmarks bench-sql -bench=TPCH ;;
-    postgres-source) go_benchmarks bench-postgres-source ;;
-    connectors | avro) by_turns "bench-$1" ;;
-    avro-nodes) by_turns bench-nexmark go,flink/avro-nodes/20000000 ;;
+    # On the other queries, Flink is far slower on RocksDB than on the heap.
+    sql-nexmark) go_benchmarks bench-sql -bench=Nexmark -sql.lap=240000 -sql.rocksdb=q3,q15,q17,q18 ;;
+    connectors) by_turns bench-nexmark go,flink,psql/append/400000 go,flink/upsert,parquet/400000 go,flink/avro-nodes/4000000 ;;
     failover) at_once bin/holdfast bench failover --kills 30 ;;
-    jobs) at_once bin/holdfast bench jobs ;;
-    publish | recovery) at_once scripts/bench-kafka.sh "$1" ;;
-    # Somewhat less than half of the highest rate with exactly-once output.
-    publish-half) at_once scripts/bench-kafka.sh publish --records 100000 --rounds 1 --rate 150000 ;;
+    publish) at_once scripts/bench-kafka.sh publish --rounds 3 --duration 10s ;;
+    recovery) at_once scripts/bench-kafka.sh recovery --kills 3 ;;
+    jobs) at_once bin/holdfast bench jobs --jobs 500 ;;
+    sql) go_benchmarks bench-sql "-bench='Latency|Growth'" ;;
+    # These include the best and the worst queries of a run of all.
+    tpch) TPCH_DIR=$(realpath "$TPCH_DIR") go_benchmarks bench-sql "-bench='TPCH/q(1|3|5|8|13|18|19|20)\b'" ;;
     large-state) large_state ;;
   esac
 }
@@ -106,21 +107,37 @@ unset HOLDFAST_ADDRESS HOLDFAST_TEST_BIN # each benchmark builds and starts its 
 [ -z "${FLINK_LIB:-}" ] || FLINK_LIB=$(realpath "$FLINK_LIB")
 mkdir -p "$results"
 go run ./integration/nexmark -describe | scripts/bench-result.py begin "$results"
+failed=()
 for suite in $wanted; do
   echo "== $suite" >&2
+  began=$SECONDS
   parts=$results/$suite
   mkdir -p "$parts"
   trap check_parts EXIT
-  measure "$suite"
+  # A suite that fails does not hold up the others. As the condition of an `if`, its commands would go on after an error.
+  set +e
+  (
+    set -e
+    measure "$suite"
+  )
+  status=$?
+  set -e
   trap - EXIT
   check_parts
-  scripts/bench-result.py collect "$parts"
+  if ((status == 0)) && scripts/bench-result.py collect "$parts"; then
+    echo "== $suite took $((SECONDS - began)) s" >&2
+  else
+    echo "== $suite failed after $((SECONDS - began)) s" >&2
+    failed+=("$suite")
+  fi
 done
+((${#failed[@]} == 0)) || fail "these suites failed: ${failed[*]}; run the script again to continue them"
 
 left=$(missing "${suites[@]}" | paste -sd' ')
 if [ -n "$left" ]; then
   echo "The results are in $results. They are published once these suites have run too: $left" >&2
   exit 0
 fi
+find docs/figures -name '*.json' ! -name table.json -delete
 cp "$results"/*.json docs/figures/
 scripts/figures.py

@@ -257,7 +257,7 @@ def queries(name: str) -> dict[str, dict[str, float]]:
 def sql() -> str:
     """The latency of a view, and the cost of a transaction."""
     latency, growth = benchmarks("sql")["Latency"], benchmarks("sql")["Growth"]
-    loads = {"light": "10 joined rows, 10 times a second", "medium": "10 joined rows, 40 times a second", "full": "100 joined rows, without a pause"}
+    loads = {"light": "10 joined rows, 10 times a second", "full": "100 joined rows, without a pause"}
     updates = {"orders": "orders", "hot-orders": "orders of the hot customer", "customers": "customers"}
     rows = [
         [title, *(f"{number(growth[f'{load}/{update}/small-ms'])} ms, × {number(growth[f'{load}/{update}/ratio'])}" for load in loads)]
@@ -291,53 +291,51 @@ def tpch() -> str:
     mean = statistics.geometric_mean(m["first/refresh"] for m in measured.values())
     head = ["query", "one refresh", "the first result, in refreshes", "a transaction, in refreshes"]
     rows = [[query, cell(m["refresh-s"], "s"), number(m["first/refresh"]), f"1/{number(m['refresh/transaction'])}"] for query, m in measured.items()]
-    return "\n\n".join([origin("tpch"), f"The first result costs **{number(mean)} refreshes** in the geometric mean.", markdown(head, rows)])
+    summary = (
+        f"At scale {measured['q1']['scale']:g}, the first result costs **{number(mean)} refreshes** in the geometric mean of these "
+        f"{len(measured)} queries.\nThey include the best and the worst of a run of all 22 at scale 1."
+    )
+    return "\n\n".join([origin("tpch"), summary, markdown(head, rows)])
 
 
-def postgres_source() -> str:
-    """The reader of the PostgreSQL source beside Debezium."""
-    readers = {"holdfast": "this source, as JSON", "debezium-json": "Debezium, as JSON", "debezium-none": "Debezium, without serializing"}
-    inputs = {"Backlog": "a backlog of a million changes", "FirstReading": "a first reading of five million rows"}
-    rows = [
-        [inputs[name], *(f"{number(m[f'{reader}/core-s'])} ({number(m[f'{reader}/s'])})" for reader in readers)]
-        for name, m in benchmarks("postgres-source").items()
-    ]
-    return f"{origin('postgres-source')}\n\n{markdown(['input', *readers.values()], rows)}"
+CONNECTOR_WORK = {
+    "append": "append to PostgreSQL",
+    "upsert": "upsert 100,000 keys",
+    "parquet": "write Parquet in 8 partitions",
+    "avro-nodes": "count Avro by key, decoded by the nodes",
+}
+
+
+def connector_results() -> dict[str, Any]:
+    # Transitional: the suite connectors includes avro-nodes. Read only connectors.json once avro-nodes.json is gone.
+    return {name: report for name in ("connectors", "avro-nodes") if (report := result(name))}
+
+
+def connector_ratios() -> list[Any]:
+    """Go against Flink in each row of CONNECTOR_WORK."""
+    found = [r for report in connector_results().values() for r in ratios(report, "go", "flink")]
+    return [r for row in CONNECTOR_WORK for r in found if r["row"] == row]
 
 
 def connectors() -> str:
-    """The rates of the connectors against those of their peers."""
-    if not (report := result("connectors")):
-        return ""
-    links = "[Raw result](figures/connectors.json)"
-    for name, where in ("avro", "in the program"), ("avro-nodes", "on the nodes"):
-        avro = result(name)
-        report = report | {part: report[part] + avro[part] for part in ("rows", "ratios")}
-        links += f"; [Avro {where}](figures/{name}.json)"
-    work = {
-        "append": "append to PostgreSQL",
-        "upsert": "upsert 100,000 keys",
-        "parquet": "write Parquet in 8 partitions",
-        "avro": "count Avro by key, decoded by the program",
-        "avro-nodes": "count Avro by key, decoded by the nodes",
-        "avro-key": "the same, decoding only the key",
-        "csv": "count CSV by key",
-    }
+    """The rates of the connectors against Flink's."""
+    results = connector_results()
+    measured = [row for report in results.values() for row in report["rows"]]
 
     def rate(ratio: Any, system: str) -> str:
-        row = find(report, f"rows[row={ratio['row']},events={ratio['events']},system={system}]")
+        row = find(measured, f"[row={ratio['row']},events={ratio['events']},system={system}]")
         files = f", {row['files']['median']:.0f} files" if "files" in row else ""
-        return f"{NAMES[system]}: {number(row['per_core_second']['median'])}{files}"
+        return number(row["per_core_second"]["median"]) + files
 
     rows = [
-        [title, number(r["events"] / 2), rate(r, r["system"]), rate(r, r["peer"]), *(cell(r[f], "ratio") for f in ("per_core_second", "per_second"))]
-        for name, title in work.items()
-        for r in report["ratios"]
-        if r["row"] == name and r["peer"] in ("flink", "quix")
+        [CONNECTOR_WORK[r["row"]], number(r["events"] / 2), rate(r, "go"), rate(r, "flink")]
+        + [cell(r[figure], "ratio") for figure in ("per_core_second", "per_second")]
+        for r in connector_ratios()
     ]
-    head = ["work", "rows", "Holdfast, per core-second", "peer, per core-second", "ratio per core-second", "ratio per second"]
-    parts = [f"{machines({name: result(name) for name in ('connectors', 'avro', 'avro-nodes')})} {links}.", markdown(head, rows)]
-    for r in ratios(report, "go", "psql"):
+    head = ["work", "rows", "Go, per core-second", "Flink, per core-second", "ratio per core-second", "ratio per second"]
+    links = ", ".join(f"[{name}](figures/{name}.json)" for name in results)
+    parts = [f"{machines(results)} Raw result: {links}.", markdown(head, rows)]
+    for r in ratios(results["connectors"], "go", "psql"):
         parts.append(f"The append from Kafka reaches {cell(r['per_second'], 'ratio')} of the rows per second of `psql \\copy` from a CSV file.")
     return "\n\n".join(parts)
 
@@ -379,14 +377,23 @@ def large_state_ratios() -> str:
 def headline() -> str:
     """The few figures of the README."""
     rows = flink_headline()
+    if result("sql-nexmark"):
+        each = [m["ratio"] for m in queries("sql-nexmark").values()]
+        rows.append(["Nexmark's queries in SQL against a warm Flink SQL", mean_and_spread(each)])
     rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
     for system, how in PYTHON_SYSTEMS.items():
         peers = [against(result("python"), system, peer) for peer in PYTHON_PEERS]
         if least := [min(ratio[row] for ratio in peers if row in ratio) for row in rates(result("python"), system)]:
             rows.append([f"Python{how} against the fastest of Quix Streams, Bytewax and Pathway", spread(least)])
-    each = [r["per_core_second"]["median"] for name in ("connectors", "avro", "avro-nodes") for r in ratios(result(name), "go", "flink")]
-    rows.append(["PostgreSQL, Parquet, Avro and CSV in Go against a warm Flink", spread(each)])
-    return markdown(["", ""], rows)
+    each = [r["per_core_second"]["median"] for r in connector_ratios()]
+    rows.append(["PostgreSQL, Parquet and Avro in Go against a warm Flink", spread(each)])
+    text = markdown(["", ""], rows)
+    # Transitional: delete both notes once all suites have run at one commit.
+    if not result("sql-nexmark"):
+        text += "\n\nSQL runs Nexmark at 1.9 times the rate of Flink SQL in the geometric mean, and 1.1 times at worst."
+    if "headlines" not in result("flink"):
+        text += "\n\nIn the first four rows, Flink lacked some ordinary tuning."
+    return text
 
 
 def replace(text: str, name: str, new: str) -> str:
@@ -408,7 +415,7 @@ def main() -> None:
         },
         DOCS.parent / "README.md": {"headline": headline()},
     }
-    for name, write in ("sql", sql), ("sql-nexmark", sql_nexmark), ("tpch", tpch), ("postgres-source", postgres_source):
+    for name, write in ("sql", sql), ("sql-nexmark", sql_nexmark), ("tpch", tpch):
         if result(name):  # without a raw result, the page keeps its table
             pages[DOCS / "performance.md"][name] = write()
     for page, tables in pages.items():
