@@ -168,3 +168,14 @@ def test_what_cannot_be_copied_is_passed_on():
     circle.append(circle)
     copy = copied(circle)
     assert copy is not circle and copy[0] is copy
+
+
+@pytest.mark.parametrize("wrap", [lambda part: part, lambda part: {"part": part}, lambda part: (1, part)], ids=["flat", "dict", "tuple"])
+def test_each_result_is_copied_before_the_next_one_is_computed(wrap):
+    shared = {}
+
+    def fill(n):
+        shared["n"] = n
+        return wrap(shared)
+
+    assert list(copies.copied_each(map(fill, range(3)))) == [wrap({"n": n}) for n in range(3)]

@@ -1,5 +1,6 @@
 """Which cluster a program talks to, and what it says where nobody answers."""
 
+import contextlib
 import json
 import logging
 import os
@@ -7,10 +8,12 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
+import time
 
 import grpc
 import pytest
-from host import DEADLINE
+from host import DEADLINE, Host
 
 import holdfast as hf
 from holdfast.engine.transport import nodes
@@ -140,6 +143,56 @@ def test_slots_take_turns():
     assert [sum(first == i for first, _ in turns) for i in range(3)] == [4, 4, 4]
     # Those of one node go on to both others.
     assert all(sum(turn == (i, step) for turn in turns) == 2 for i in range(3) for step in (1, -1))
+
+
+def test_slots_of_a_small_job_start_at_one_node_in_all_processes():
+    firsts = set()
+    for process in "abcdef":
+        shared = nodes.Nodes(["a:1", "b:1", "c:1"], nodes.Tls())
+        shared.group_slots("job", nodes.SMALL_JOB)
+        firsts |= {shared.home(process), *(shared.turn(process)[0] for _ in range(nodes.SMALL_JOB))}
+    assert len(firsts) == 1
+
+
+def test_slots_of_a_larger_job_take_turns_in_groups():
+    shared = nodes.Nodes(["a:1", "b:1", "c:1"], nodes.Tls())
+    shared.group_slots("job", 12)
+    firsts = [shared.turn("process")[0] for _ in range(12)]
+    assert firsts == [(shared.home("process") + slot // nodes.GROUP_SLOTS) % 3 for slot in range(12)]
+    shared.spread_slots()
+    assert {shared.turn("process")[0] for _ in range(3)} == {0, 1, 2}
+
+
+@pytest.mark.parametrize(
+    ("sources", "large_state", "streams"), [(1, False, [0, 2]), (1, True, [1, 1]), (2, False, [1, 1])],
+    ids=["edges", "large state", "no edges"],
+)
+def test_only_slots_that_exchange_records_start_together(kafka, sources, large_state, streams):
+    hosts = Host(), Host()
+    for host in hosts:
+        host.answer.streams = 2
+        host.answer.large_state = large_state
+        host.answer.spec.operators.add(uid="source", parallelism=sources)
+        host.answer.spec.operators.add(uid="print", parallelism=1).inputs.add(operator_uid="source")
+    env = hf.StreamExecutionEnvironment(*(host.address for host in hosts))
+    env.from_source(hf.KafkaSource("words", {"bootstrap.servers": kafka.address})).print()
+
+    def execute():
+        with contextlib.suppress(hf.StoppedError):
+            env.execute("together")
+
+    running = threading.Thread(target=execute, daemon=True)
+    running.start()
+    try:
+        until = time.monotonic() + DEADLINE
+        while sum(len(host.all) for host in hosts) < 2 and time.monotonic() < until:
+            time.sleep(0.02)
+        assert sorted(len(host.all) for host in hosts) == streams
+    finally:
+        env.stop()
+        running.join(DEADLINE)
+        for host in hosts:
+            host.close()
 
 
 def test_nodes_are_reached_past_the_proxy(monkeypatch):

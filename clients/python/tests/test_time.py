@@ -342,14 +342,15 @@ def test_source_of_a_table_tells_no_time_before_it_is_read():
     poller = SimpleNamespace(positions=positions, ends=dict, at_ends=lambda: positions.at_ends({("t", 0): 5, ("t", 1): 0}))
     poller.splits_added = lambda: False
     link = SimpleNamespace(send=lambda message: sent.append([(split.split, split.at_end) for split in message.source_times.splits]))
-    times = SourceTimes(SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals()), poller, link, HeadStart())
+    start = HeadStart()
+    times = SourceTimes(SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals()), poller, link, start)
     times.tell()
     positions.reach({("t", 0): 5})
     times.tell()
-    assert sent == []
+    assert sent == [] and start.lasts()
     positions.reach({("t", 1): 0})
     times.tell()
-    assert sent == [[(0, True), (1, True)]]
+    assert sent == [[(0, True), (1, True)]] and not start.lasts()
 
 
 def test_time_ends_before_the_input(begin):

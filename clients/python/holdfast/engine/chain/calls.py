@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Sequence
 from functools import partial
 from itertools import chain, compress, repeat
 from typing import Any
 
 from holdfast.asynccalls import AsyncMap
 from holdfast.engine.statecodec.codec import same
-from holdfast.engine.statecodec.copies import UNCHANGING, copied, listed
+from holdfast.engine.statecodec.copies import UNCHANGING, copied, copied_each, listed
 from holdfast.errors import USER_CODE, blame
 from holdfast.functions import AtRecord, OnTimerContext, ProcessContext, collected, is_async, is_tagged, method
 from holdfast.timers import EVENT_TIME, PENDING, TimeDomain
@@ -32,11 +32,6 @@ MANY = 1000  # the number of timer contexts that are cached
 def _listed(results: Any) -> list[Any]:
     """Returns a list of the values that a function returned or yields. A generator is run to completion here."""
     return list(results or ())
-
-
-def _copies(results: Iterator[Any]) -> Iterator[Any]:
-    """Copies each result before the function is called again."""
-    return (result if type(result) in UNCHANGING else copied(result) for result in results)
 
 
 def each(
@@ -208,7 +203,7 @@ def _columns_of(
     """Calls a function with each value of a batch. Calls of a coroutine function run concurrently."""
     single, copies = kind in ("Map", "Filter"), kind != "Filter" and not task.reuses_objects
     if not is_async(call):
-        keep = (_copies if copies else None) if single else partial(map, listed if copies else _listed)
+        keep = (copied_each if copies else None) if single else partial(map, listed if copies else _listed)
         return lambda values, records: task.for_each(call, values, records, uid, *map(repeat, context), keep=keep)
 
     async def result(value: Any) -> Any:

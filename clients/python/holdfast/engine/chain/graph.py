@@ -174,6 +174,7 @@ class Node:
             if edge.operator_uid != self.uid or edge.input >= len(self.inputs):
                 raise JobProgramError(f"operator {edge.operator_uid!r} has no input {edge.input} in this program")
             given = self.inputs[edge.input]
+            task.joins_table |= given.table
             if self.follows_nodes:
                 task.follows_nodes, task.is_table = True, given.node.is_table
             slot = task.totals.slot()

@@ -130,6 +130,7 @@ class Task:
         self.time = Timekeeper(self)
         self.event_time = assign.event_time
         self.is_table = assign.loads_table  # its source is read to the end before time advances
+        self.joins_table = False  # one of its inputs is the table of a join
         self.follows_nodes = False  # its records come straight from a source that the nodes read
         self._loop: asyncio.AbstractEventLoop | None = None
 

@@ -159,6 +159,10 @@ class Execution:
         accept(answer.spec)
         self.job_id = answer.job_id
         self._readiness.admitted()
+        if _has_edges(answer) and not answer.large_state:
+            self._nodes.group_slots(answer.job_id, answer.streams)
+        else:
+            self._nodes.spread_slots()
         sources = self.on_nodes.proto(answer, self._process) if self.on_nodes.steps else None
         streams = answer.streams if sources is None else max(answer.streams - sources.submitted.slots, 1)
         deliveries = [Delivery(self._nodes, request.spec.name, sink, self._process) for sink in self.committed]
@@ -330,6 +334,11 @@ class Execution:
         if reading and reading.fatal and first is None:
             raise reading.fatal
         _raise_end(first)
+
+
+def _has_edges(answer: job.SubmitResponse) -> bool:
+    """Reports whether records pass between the program's subtasks. That is so if not all of them are the subtasks of sources."""
+    return answer.streams > sum(operator.parallelism for operator in answer.spec.operators if not operator.inputs)
 
 
 def _join_threads(earlier: set[threading.Thread]) -> None:

@@ -194,6 +194,8 @@ class Attempt:
     def _close(self) -> None:
         """Closes the source and the user code. Records that the source still reads are ignored."""
         self.poller.stop()
+        if self.time is not None:
+            self.time.close()
         closes = [self.task.close, *(output.close for output in self.task.outputs)]
         self.task.outputs = []
         for close in closes:

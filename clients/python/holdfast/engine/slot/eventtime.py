@@ -19,11 +19,12 @@ from holdfast.engine.statecodec.codec import split
 from holdfast.engine.transport.session import Inbox, Link
 from holdfast.timers import END_OF_TIME
 
-from .headstart import PATIENCE, HeadStart
+from .headstart import HeadStart
 from .inputs import Inputs
 from .splittimes import Newest, SplitTimes
 
 TELL_EVERY = 0.1  # the minimum seconds between two SourceTimes
+LOOK_EVERY = 0.05  # the seconds after which a chain that waits for a table looks again
 MOST_AHEAD = 4096  # the maximum number of announced times that a source remembers
 
 
@@ -70,7 +71,7 @@ class SourceTimes:
         self._ahead: deque[Ahead] = deque()
         self._head_start, self._began = head_start, time.monotonic()
         if self._loads:
-            head_start.extend(self._began)
+            head_start.begin(self)
 
     def waits(self) -> bool:
         """Reports whether the source must pause reading, for its alignment group or for a table."""
@@ -117,6 +118,7 @@ class SourceTimes:
             if self._loads:
                 self._told_at = time.monotonic()
                 return
+        self._head_start.end(self)
         found = {i: (self._times.newest.get(name), at_end) for i, (name, at_end) in enumerate(self._poller.at_ends().items())}
         splits = [_split_time(i, *now) for i, now in found.items() if self._told.get(i, (None, False)) != now]
         reached = self._time_at_end()
@@ -150,6 +152,8 @@ class EventTime:
         self._source = SourceTimes(task, poller, link, start) if task.event_time and isinstance(poller, Poller) else None
         self._head_start, self._began = start, time.monotonic()
         self._loads = task.follows_nodes and task.is_table  # the nodes are reading the table whose rows this chain gets
+        if self._loads or task.joins_table:
+            start.begin(self)
         self._passed: pb.WatermarkPassed | None = None  # the newest
         self._advancing = False  # set while the timers of a watermark fire
         self._keeper.events = inbox.events
@@ -173,7 +177,9 @@ class EventTime:
         if self._source is not None:
             self._source.take(mark)
         self._advancing = True
-        self._loads &= mark.tables_loading
+        if not mark.tables_loading:
+            self._loads = False
+            self._head_start.end(self)
         data_time = mark.data_time_ms if mark.HasField("data_time_ms") else None
         self._keeper.has_room = not mark.state_near_limit
         self._keeper.tables_ended |= mark.tables_ended
@@ -226,6 +232,11 @@ class EventTime:
         if self._source is not None:
             self._source.tell_again()
 
+    def close(self) -> None:
+        """Lets the streams go on that wait for this attempt."""
+        self._head_start.end(self)
+        self._head_start.end(self._source)
+
     def _let_out(self) -> None:
         if self._keeper.fired:
             self._keeper.fired = False
@@ -235,7 +246,7 @@ class EventTime:
         """Returns the seconds until work is due even if no message arrives."""
         waits: list[float] = [self._source.wait()] if self._source is not None else []
         if self._yields_to_tables():
-            waits.append(PATIENCE / 4)
+            waits.append(LOOK_EVERY)
         if (due := self._keeper.next()) <= END_OF_TIME:
             waits.append(max((due - self._task.copy.host_ms()) / 1000, 0.001))
         return min(waits, default=None)

@@ -7,7 +7,7 @@ import copyreg
 import dataclasses
 import logging
 import types
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
 from enum import Enum
@@ -47,6 +47,18 @@ def copied(value: Any) -> Any:
 def copied_all(values: list[Any]) -> list[Any]:
     """Returns copies of the values, or the same list if none of them can be changed."""
     return values if _unchanging(map(type, values)) else list(map(copied, values))
+
+
+def copied_each(results: Iterable[Any]) -> Iterator[Any]:
+    """Copies each result before the next one is computed. Most results are flat dicts or tuples, which cost no call."""
+    for result in results:
+        kind = type(result)
+        if kind in UNCHANGING or kind is tuple and _unchanging(map(type, result)):
+            yield result
+        elif kind is dict and _unchanging(map(type, result.values())):
+            yield result.copy()
+        else:
+            yield copied(result)
 
 
 def listed(results: Iterable[Any] | None) -> list[Any]:

@@ -29,6 +29,8 @@ OPTIONS = [
     ("grpc.max_receive_message_length", 16 << 20),
     ("grpc.max_send_message_length", -1),
 ]
+SMALL_JOB = 6  # the most subtasks of a job whose slots all start at one node
+GROUP_SLOTS = 4  # of a larger job; more would put too much of its state on one node
 
 log = logging.getLogger("holdfast")
 
@@ -66,6 +68,8 @@ class Nodes:
         self._given = len(self.known)
         self.socket = known[0] if known and known[0].startswith("unix:") else ""  # the Unix socket of the local node
         self._slots = 0  # that have had their turn
+        self._neighbours = 1  # how many consecutive slots start at the same node
+        self._job = ""  # set if the slots of all its processes start at the same node
         self._bearer = Bearer.from_environment()
         if self._bearer and (plain := [address for address in known if not self._is_private(address)]):
             raise JobProgramError(
@@ -73,21 +77,37 @@ class Nodes:
                 "set HOLDFAST_TLS_CA_FILE"
             )
 
+    def group_slots(self, job: str, subtasks: int) -> None:
+        """Makes several slots start at the same node, so that the records between them pass one node instead of two (3.5).
+        `subtasks` is the number of the job's subtasks in all processes, or 0 if that is unknown."""
+        self._neighbours = GROUP_SLOTS
+        self._job = job if 0 < subtasks <= SMALL_JOB else ""
+
+    def spread_slots(self) -> None:
+        """Makes consecutive slots start at different nodes, as they do before the first call of `group_slots`."""
+        self._neighbours = 1
+        self._job = ""
+
     def turn(self, process: str) -> tuple[int, int]:
         """Returns the index of the node to which the process's next slot first connects, and the direction in which that slot
-        then tries the other nodes. The first index is a hash of the process id. Successive slots take successive nodes, and half
-        of the slots try the other nodes in reverse order. This spreads the streams of many jobs, and the streams of a lost node,
-        over all nodes. If the first address is a Unix socket, it leads to the local node, and every slot starts there."""
+        then tries the other nodes. The first index is a hash of the process id. Successive slots or groups take successive
+        nodes, and half of them try the other nodes in reverse order. This spreads the streams of many jobs, and the streams of a
+        lost node, over all nodes. If the first address is a Unix socket, it leads to the local node, and every slot starts there.
+        """
         given = self._given or 1
         if self.socket:
             return 0, 1
         with self._lock:
-            turn, self._slots = zlib.crc32(process.encode()) % (2 * given) + self._slots, self._slots + 1
+            turn = self._first_turn(process) + (0 if self._job else self._slots // self._neighbours)
+            self._slots += 1
         return turn % given, -1 if turn // given % 2 else 1
 
     def home(self, process: str) -> int:
         """Returns the index of the node to which the process's first slot connects first."""
-        return 0 if self.known[0].startswith("unix:") else zlib.crc32(process.encode()) % (self._given or 1)
+        return 0 if self.known[0].startswith("unix:") else self._first_turn(process) % (self._given or 1)
+
+    def _first_turn(self, process: str) -> int:
+        return zlib.crc32((self._job or process).encode()) % (2 * (self._given or 1))
 
     def add(self, addresses: list[str]) -> None:
         with self._lock:

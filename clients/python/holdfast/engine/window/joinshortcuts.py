@@ -20,6 +20,7 @@ from holdfast.engine.provisional.timer import PHASE_NAME
 from holdfast.engine.records.origins import NOWHERE, UNTIMED, Came
 from holdfast.engine.records.stamps import PLAIN
 from holdfast.engine.state.workingcopy import Entry
+from holdfast.engine.statecodec.copies import UNCHANGING
 from holdfast.engine.statecodec.typewalk import same
 from holdfast.errors import USER_CODE, Failure, blame
 from holdfast.functions import RuntimeContext
@@ -95,7 +96,7 @@ class FastTableJoin(TableJoin, JoinShortcuts):
             if type(result) in NOT_ONE_VALUE:
                 return self._emit_result(result)
             counts[emitted] += 1
-            self._out(result if own is same else own(result))
+            self._out(result if own is same or type(result) in UNCHANGING else own(result))
 
         return handle
 
@@ -174,7 +175,7 @@ class FastTableJoinAsOf(TableJoinAsOf, JoinShortcuts):
                 if type(result) in NOT_ONE_VALUE:
                     return self._emit_result(result)
                 counts[emitted] += 1
-                self._out(result if own is same else own(result))
+                self._out(result if own is same or type(result) in UNCHANGING else own(result))
             finally:
                 task.envelope, task.several = OF_RECORD, False
 
@@ -291,7 +292,7 @@ class FastTableJoinAsOf(TableJoinAsOf, JoinShortcuts):
                     self._emit_result(result)
                 else:
                     counts[emitted] += 1
-                    out(result if own is same else own(result))
+                    out(result if own is same or type(result) in UNCHANGING else own(result))
             except USER_CODE as error:
                 self._task.units.fail(error, self._operator, self._describe(left, right))
 
