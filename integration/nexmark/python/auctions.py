@@ -122,6 +122,11 @@ def above_start(auction: Event, bid: Event) -> int:
     return bid["price"] - auction["price"]
 
 
+def narrow(event: Event) -> Event:
+    """Drops the fields that the table joins do not need, for a program that has persons and bids in one stream."""
+    return {"kind": event["kind"], "person": event["person"], "price": event.get("price", 0), "time": event["time"]}
+
+
 def with_bidder(person: Event, bid: Event) -> int:
     return bid["price"] + person["time"] % 1000
 

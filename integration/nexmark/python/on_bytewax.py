@@ -71,9 +71,11 @@ def query(events: Stream[Event]) -> Stream[int]:
         case "last":
             pairs = op.key_on("key", events, auctions.bidder_and_auction)
             return op.key_rm("number", op.stateful_flat_map("last", pairs, last_bid))
+        case "table" | "as-of":
+            keyed = op.map("key", events, lambda event: (str(event["person"]), auctions.narrow(event)))
+            return op.key_rm("number", op.stateful_flat_map("join", keyed, enrich))
         case _:
-            field = "person" if auctions.JOINS_PERSONS else "auction"
-            keyed = op.key_on("key", events, lambda event: str(event.get(field)))
+            keyed = op.key_on("key", events, lambda event: str(event["auction"]))
             return op.key_rm("number", op.stateful_flat_map("join", keyed, enrich))
 
 

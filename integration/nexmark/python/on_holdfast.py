@@ -84,9 +84,10 @@ def left_interval(events: hf.DataStream) -> hf.DataStream:
 
 
 def table(env: hf.StreamExecutionEnvironment, events: hf.DataStream, as_of: bool) -> hf.DataStream:
-    persons = read(env, "persons", f"{auctions.TOPIC}-persons").map(lambda person: (person["person"], person))
-    bids = by("person", only(BID, events))
-    return bids.join_table(persons, lambda bid, person: auctions.with_bidder(person, bid), as_of=as_of, uid="join")
+    persons = read(env, "persons", f"{auctions.TOPIC}-persons")
+    rows = persons.map(lambda person: (person["person"], {"time": person["time"]}))
+    bids = by("person", only(BID, events).map(lambda bid: {"person": bid["person"], "price": bid["price"]}))
+    return bids.join_table(rows, lambda bid, person: auctions.with_bidder(person, bid), as_of=as_of, uid="join")
 
 
 class Highest(hf.AggregateFunction):

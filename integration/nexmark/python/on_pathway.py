@@ -32,6 +32,9 @@ def counted(bids: Any, key: Any, window: Any, behavior: Any = None) -> Any:
 def query(events: Any) -> Any:
     """Returns a table with the column `number`."""
     bids, sales, persons = (events.filter(pw.this.kind == kind) for kind in (BID, AUCTION, PERSON))
+    if auctions.QUERY == "table":
+        bids = bids.select(pw.this.person, pw.this.price, pw.this.time)
+        persons = persons.select(pw.this.person, pw.this.time)
     forget = pw.temporal.common_behavior(cutoff=auctions.DELAY_MS)
     above_start, with_bidder = pw.left.price - pw.right.price, pw.left.price + pw.right.time % 1000
     match auctions.QUERY:

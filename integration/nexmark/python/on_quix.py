@@ -24,7 +24,9 @@ arrived = 0  # markers
 
 
 def wanted_and_markers(event: Event) -> list[Event]:
-    kept = [event] if auctions.wanted(event) else []
+    kept = []
+    if auctions.wanted(event):
+        kept.append(auctions.narrow(event) if auctions.JOINS_PERSONS else event)
     if auctions.read == auctions.EVENTS:
         time = event["time"] + LATER_MS
         kept += [Event(kind=MARKER, auction=-n, person=-n, price=0, time=time) for n in range(1, MARKERS + 1)]
