@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
+	"github.com/holdfast-io/holdfast/internal/garbage"
 )
 
 // Attached is another program's job, for which this program runs some operators.
@@ -58,4 +59,7 @@ func AttachProcess[K Key, IN, OUT any](job *Attached, uid string, fn KeyedProces
 //
 // Signals, the end of ctx and errors are handled as in [StreamExecutionEnvironment.Execute]. Execute also returns a [*StatusError]
 // if the job declares an operator with different types.
-func (a *Attached) Execute(ctx context.Context) error { return publicError(a.job.Execute(ctx)) }
+func (a *Attached) Execute(ctx context.Context) error {
+	garbage.PaceProgram()
+	return publicError(a.job.Execute(ctx))
+}

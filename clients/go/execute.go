@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/garbage"
 	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -41,11 +42,15 @@ func (e *StatusError) Error() string { return (*slot.FatalError)(e).Error() }
 // HOLDFAST_JOB_NAME, if set, overrides `name`. On SIGINT, SIGTERM or the end of ctx, Execute finishes processing the current record
 // and returns. The job stays in the cluster and waits for another process.
 //
+// While a process with at least 2 GiB of memory is busy, it collects its garbage less often, which takes up to a thirty-second of that
+// memory. To prevent that, set GOGC.
+//
 // # Errors
 //
 // Execute returns a [*JobError] if the job ended without finishing, a [*StatusError] if a node refused the job, and ctx.Err() if
 // the program was told to stop. Any other error means that the program cannot run as it is written or configured.
 func (e *StreamExecutionEnvironment) Execute(ctx context.Context, name string) error {
+	garbage.PaceProgram()
 	return publicError(e.job.Execute(ctx, name))
 }
 

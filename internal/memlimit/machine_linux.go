@@ -1,9 +1,9 @@
-package daemon
+package memlimit
 
 import "golang.org/x/sys/unix"
 
-// machineMemory returns the size of the machine's memory in bytes, or 0 if the size is unknown.
-func machineMemory() int64 {
+// Machine returns the size of the machine's memory in bytes, or 0 if the size is unknown.
+func Machine() int64 {
 	var info unix.Sysinfo_t
 	if unix.Sysinfo(&info) != nil {
 		return 0

@@ -1,11 +1,11 @@
-package daemon
+package garbage
 
 import "testing"
 
-func TestGCPercent_OnlyBusyNodesWithSmallHeapsGetMoreRoom(t *testing.T) {
+func TestGCPercent_OnlyBusyProcessesWithSmallHeapsGetMoreRoom(t *testing.T) {
 	for live, want := range map[uint64]int{0: 400, 4 << 20: 400, 24 << 20: 200, 48 << 20: 100, 8 << 30: 100} {
 		if got := gcPercent(leastGarbage, live, 1<<20); got != 100 {
-			t.Errorf("a quiet node with %d live bytes has GOGC %d, want 100", live, got)
+			t.Errorf("a quiet process with %d live bytes has GOGC %d, want 100", live, got)
 		}
 		if got := gcPercent(leastGarbage, live, 1<<30); got != want {
 			t.Errorf("with %d live bytes GOGC is %d, want %d", live, got, want)
@@ -17,6 +17,18 @@ func TestBusyGarbage_GrowsWithPointersWithinTheBudget(t *testing.T) {
 	for _, c := range []struct{ scanned, budget, want uint64 }{{1, 4096, 48}, {16, 4096, 128}, {64, 4096, 256}, {64, 170, 48}} {
 		if got := busyGarbage(c.scanned<<20, int64(c.budget<<20)) >> 20; got != c.want {
 			t.Errorf("%d MiB with pointers and a budget of %d MiB allow %d MiB of garbage, want %d", c.scanned, c.budget, got, c.want)
+		}
+	}
+}
+
+func TestProgramBudget_SparesSmallContainers(t *testing.T) {
+	for mib, want := range map[int64]uint64{0: 0, 256: 0, 2047: 0, 2048: 64, 32 << 10: 1024} {
+		got := uint64(0)
+		if budget := programBudget(mib << 20); budget > 0 {
+			got = busyGarbage(1<<40, budget) >> 20
+		}
+		if got != want {
+			t.Errorf("a program with %d MiB may have %d MiB of garbage, want %d", mib, got, want)
 		}
 	}
 }
