@@ -173,6 +173,40 @@ final class JsonText {
 
     /** Reads a long. The code that reads the next token rejects any fraction or exponent that follows. */
     long readLong() {
+        if (end - at >= 2 * Long.BYTES && data[at] > '0' && data[at] <= '9') { // most numbers take one or two words
+            long first = (long) WORD.get(data, at);
+            int count = countDigits(first);
+            if (count < Long.BYTES) {
+                at += count;
+                digits = valueOf(first, count);
+                return digits;
+            }
+            long second = (long) WORD.get(data, at + Long.BYTES);
+            count = countDigits(second);
+            if (count > 0 && count < Long.BYTES) {
+                at += Long.BYTES + count;
+                digits = valueOf(first, Long.BYTES) * (long) POWERS[count] + valueOf(second, count);
+                return digits;
+            }
+        }
+        return readAnyLong();
+    }
+
+    /** Returns the number of digits with which a word begins. */
+    private static int countDigits(long word) {
+        long values = word ^ '0' * EACH;
+        return Long.numberOfTrailingZeros((values | (values & 0x7f * EACH) + 0x76 * EACH) & 0x80 * EACH) / Byte.SIZE;
+    }
+
+    /** Returns the value of the first 1 to 8 digits of a word. Each step joins neighbouring groups of digits. */
+    private static long valueOf(long word, int count) {
+        long groups = (word & 0x0f * EACH) << Long.SIZE - Byte.SIZE * count;
+        groups = groups * (10 * (1L << 8) + 1) >>> 8 & 0x00ff00ff00ff00ffL;
+        groups = groups * (100 * (1L << 16) + 1) >>> 16 & 0x0000ffff0000ffffL;
+        return groups * (10000 * (1L << 32) + 1) >>> 32;
+    }
+
+    private long readAnyLong() {
         boolean negative = take('-');
         digits = 0;
         int count = readDigits();

@@ -14,6 +14,8 @@ import java.util.stream.Stream;
 
 /** The encoding {@link Types#ANY}: a byte that says what the value is, and then the value. */
 final class Tagged {
+    private record Named(byte[] name, TypeInformation<?> type) {}
+
     private static final int TUPLE = 32;
     private static final int LIST = 33;
     private static final int SET = 34;
@@ -23,7 +25,9 @@ final class Tagged {
     private static final TypeInformation<List<Object>> PARTS = Types.ANY.asList();
     private static final TypeInformation<List<byte[]>> BYTES_LIST = Types.BYTES.asList();
     private static final Map<String, Class<?>> CLASSES = new ConcurrentHashMap<>();
-    private static final Map<String, TypeInformation<?>> NAMED_TYPES = new ConcurrentHashMap<>();
+    private static final Map<String, Named> NAMED_TYPES = new ConcurrentHashMap<>();
+    /** Finds a recently read class without making a string of its name. The elements are immutable, so data races are harmless. */
+    private static final Named[] RECENT = new Named[64];
     private static final VarHandle LENGTH = MethodHandles.byteArrayViewVarHandle(int[].class, ByteOrder.LITTLE_ENDIAN);
     private static final Map<Class<?>, TypeInformation.FormEncoder<Object>> ENCODERS = new ConcurrentHashMap<>();
     private static final ClassValue<Copier> COPIERS = new ClassValue<>() {
@@ -190,14 +194,25 @@ final class Tagged {
     /** Decodes a list of two elements: the name of a class, and a value of that class. */
     private static Object named(byte[] data, int at, int end) throws IOException {
         int nameBytes = elementBytes(data, at, end);
-        String name = new String(data, at + Integer.BYTES, nameBytes, UTF_8);
-        TypeInformation<?> type = NAMED_TYPES.get(name);
-        if (type == null) {
-            type = TypeInformation.of(classOf(name)).asExact();
-            NAMED_TYPES.put(name, type);
-        }
         int next = at + Integer.BYTES + nameBytes;
-        return type.decode(data, next + Integer.BYTES, elementBytes(data, next, end));
+        return typeNamed(data, at + Integer.BYTES, next).decode(data, next + Integer.BYTES, elementBytes(data, next, end));
+    }
+
+    /** Returns the type of the class whose name is in the given range. */
+    private static TypeInformation<?> typeNamed(byte[] data, int from, int to) throws IOException {
+        int place = (31 * (to - from) + data[to - 1]) & RECENT.length - 1;
+        Named recent = RECENT[place];
+        if (recent != null && Arrays.equals(recent.name, 0, recent.name.length, data, from, to)) {
+            return recent.type;
+        }
+        String name = new String(data, from, to - from, UTF_8);
+        Named named = NAMED_TYPES.get(name);
+        if (named == null) {
+            named = new Named(Arrays.copyOfRange(data, from, to), TypeInformation.of(classOf(name)).asExact());
+            NAMED_TYPES.put(name, named);
+        }
+        RECENT[place] = named;
+        return named.type;
     }
 
     private static int elementBytes(byte[] data, int at, int end) throws IOException {

@@ -83,6 +83,19 @@ class QuickJsonTest {
     }
 
     @Test
+    void readsNumbersOfEveryLength() {
+        for (int digits = 1; digits <= 18; digits++) {
+            for (String all : List.of("999999999999999999", "100000000000000000", "918273645546372819")) {
+                String number = all.substring(0, digits);
+                byte[] json = ("{\"id\":" + number + ",\"rating\":" + number + ".5,\"text\":\"enough bytes follow\"}").getBytes(UTF_8);
+                Order order = (Order) quick.read(json, 0, json.length);
+                assertEquals(Long.parseLong(number), order.id);
+                assertEquals(Double.parseDouble(number + ".5"), order.rating);
+            }
+        }
+    }
+
+    @Test
     void whatItWritesJacksonWritesAlike() throws IOException {
         int written = 0;
         for (int i = 0; i < CASES / 4; i++) {
