@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -181,5 +183,74 @@ func TestGoTimers_Drain(t *testing.T) {
 				t.Errorf("the job had ended before: %d lines", n)
 			}
 		})
+	}
+}
+
+// silence moves the timer of a key to 150 ms after each event, and emits the time at which it fires.
+type silence struct {
+	timers *holdfast.TimerService
+	due    *holdfast.ValueState[int64]
+}
+
+func (s *silence) Open(ctx holdfast.RuntimeContext) (err error) {
+	s.timers = ctx.TimerService()
+	s.due, err = holdfast.GetState(ctx, holdfast.ValueStateDescriptor[int64]{Name: "due"})
+	return err
+}
+
+func (s *silence) ProcessElement(event, string, holdfast.Collector[string]) error {
+	next := s.timers.Timestamp() + 150
+	before, err := s.due.Value()
+	if err != nil || next <= before {
+		return err
+	}
+	return errors.Join(s.timers.DeleteEventTimeTimer(before), s.timers.RegisterEventTimeTimer(next), s.due.Update(next))
+}
+
+func (s *silence) OnTimer(timer holdfast.Timer, key string, out holdfast.Collector[string]) error {
+	out.Collect(fmt.Sprintf("%s@%d", key, timer.Timestamp))
+	return nil
+}
+
+// TestGoTimers_MovedTimersFindEverySilence keeps state on hosts, where the only timer of a key is held in memory between flushes. The event
+// after a silence is ahead of the watermark, and must wait for that timer, also after a node has been killed.
+func TestGoTimers_MovedTimersFindEverySilence(t *testing.T) {
+	kept := func(offset int64) bool { return offset%97 < 60 }
+	var want []string
+	for offset := range int64(timedRecords) {
+		followed := func(by int64) bool { return offset+by < timedRecords && kept(offset+by) }
+		if kept(offset) && !followed(timedKeys) && !followed(2*timedKeys) {
+			want = append(want, fmt.Sprintf("k%d@%d", offset%timedKeys, offset*10+150))
+		}
+	}
+	slices.Sort(want)
+
+	c := harness.InProcess(t, harness.Options{})
+	env, events := timedEvents(t, c, 2)
+	env.SetStateBackend(holdfast.FilesystemStateBackend{})
+	env.SetCheckpointStorage(c.CheckpointDir("silences"))
+	some := holdfast.Filter(events, "some", holdfast.FilterFunc[event](func(e event) (bool, error) { return kept(e.At.UnixMilli() / 10), nil }))
+	out := &lines{}
+	holdfast.Process(holdfast.KeyBy(some, func(e event) string { return e.Key }), "silence", &silence{}).PrintTo(out)
+	done := make(chan error, 1)
+	go func() { done <- env.Execute(t.Context(), harness.RandomName("timers")) }()
+	c.Until("some silences", func() error {
+		if n := len(out.all()); n < 50 {
+			return fmt.Errorf("%d", n)
+		}
+		return nil
+	})
+	for _, node := range c.RunningNodes() {
+		c.Kill(node)
+		c.Start(node)
+	}
+	select {
+	case err := <-done:
+		require.NoError(t, err)
+	case <-time.After(2 * time.Minute):
+		t.Fatalf("the job did not end; %d lines", len(out.all()))
+	}
+	if got := slices.Compact(slices.Sorted(slices.Values(out.all()))); !slices.Equal(got, want) { // a restart may print lines again
+		t.Fatalf("got  %q\nwant %q", got, want)
 	}
 }

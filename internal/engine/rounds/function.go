@@ -38,6 +38,8 @@ type remoteFunction struct {
 	causes, firsts []int
 	labels         labels
 	keys           keyList
+	// coldKeys is set from a call until its first timer. Timers come in any order of keys, so all keys are warmed at once.
+	coldKeys bool
 	// stateSize is the total size of the batch's states, in bytes.
 	stateSize int
 	// `reads` counts how often the program has read each state that was omitted from the batch.
@@ -264,7 +266,7 @@ func (c *remoteFunction) call() error {
 		b.Watermark, b.ProcessingTime = c.watermark(), c.op.Runtime.ProcessingTime()
 	}
 	b.Round, b.MayPostpone = c.task.rounds, c.mayPostpone()
-	b.SourceValue = nil
+	b.SourceValue, c.coldKeys = nil, true
 	if c.task.timers == nil {
 		b.SourceValue = c.sourceValue
 	}
@@ -412,6 +414,10 @@ func (c *remoteFunction) Put(state, key int, mapKey, value []byte) error {
 
 // SetTimer implements Effects.
 func (c *remoteFunction) SetTimer(key int, processing bool, time int64, name []byte, set bool) error {
+	if c.coldKeys {
+		c.keys.warmAll()
+		c.coldKeys = false
+	}
 	c.enter(c.firsts[key])
 	c.keys.use(key)
 	domain := slot.EventTime

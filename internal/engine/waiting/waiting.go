@@ -59,6 +59,7 @@ type queue struct {
 	// `used` is the approximate number of bytes that this attempt has added to the state.
 	used int
 	key  []byte
+	held heldTimers
 }
 
 // Open declares the state for waiting records, and returns nil if the job does not have that state. A job in strict time has the
@@ -72,14 +73,21 @@ func Open(op *chain.Operator, strictTime bool) (chain.Waiting, error) {
 		return nil, err
 	}
 	op.States[len(op.States)-1].OnlyIfRestored = strictTime
-	return &queue{op: op, entries: entries}, nil
+	q := &queue{op: op, entries: entries}
+	if op.Runtime != nil {
+		op.Runtime.AddFlushedHolder(&q.held)
+	}
+	return q, nil
 }
 
 // keyOf returns the prefix of the map keys with the given kind and time. The result is valid until the next call.
 func (q *queue) keyOf(kind byte, at int64) []byte {
-	q.key = append(q.key[:0], kind)
-	q.key = binary.BigEndian.AppendUint64(q.key, uint64(at)^1<<63)
+	q.key = appendKey(q.key[:0], kind, at)
 	return q.key
+}
+
+func appendKey(dst []byte, kind byte, at int64) []byte {
+	return binary.BigEndian.AppendUint64(append(dst, kind), uint64(at)^1<<63)
 }
 
 func timeOf(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[1:timeEnd]) ^ 1<<63) }
@@ -87,8 +95,12 @@ func timeOf(key []byte) int64 { return int64(binary.BigEndian.Uint64(key[1:timeE
 // `first` returns the map keys of the current key's earliest timer and earliest record. Each is nil if there is none.
 func (q *queue) first() (e workingcopy.Entry, timer, record []byte, err error) {
 	e, err = q.entries.Whole()
-	if err != nil || e.MapLen() == 0 {
+	if err != nil {
 		return e, nil, nil, err
+	}
+	q.held.spill(e)
+	if e.MapLen() == 0 {
+		return e, nil, nil, nil
 	}
 	timer = keyAt(e.MapSeek(nil), timerEntry)
 	if timer == nil || e.MapLen() > 1 { // most keys have just one timer
@@ -136,6 +148,15 @@ func (q *queue) AddTimer(at int64, name string) error {
 	if err != nil {
 		return err
 	}
+	if held, ok := q.held.of(e); ok && held == at && name == "" {
+		return nil
+	}
+	q.held.spill(e)
+	if name == "" && e.MapLen() == 0 && q.mayHold(e) {
+		q.used += entryBytes
+		q.held.add(e, at)
+		return nil
+	}
 	key := append(q.keyOf(timerEntry, at), name...)
 	if _, known := e.MapGet(string(key)); known {
 		return nil
@@ -147,11 +168,21 @@ func (q *queue) AddTimer(at int64, name string) error {
 	return q.put(key, nil)
 }
 
+// mayHold reports whether one more timer may be held. A failed record could not be undone in held timers.
+func (q *queue) mayHold(e workingcopy.Entry) bool {
+	return q.op.Task.Guard == nil && q.op.Runtime.MayHold(q.held.Bytes()+heldTimerBytes) && q.hasRoom(e)
+}
+
 // RemoveTimer implements chain.Waiting.
 func (q *queue) RemoveTimer(at int64, name string) error {
 	e, err := q.entries.Whole()
 	if err != nil {
 		return err
+	}
+	if held, ok := q.held.of(e); ok && held == at && name == "" {
+		q.used = max(q.used-entryBytes, 0)
+		q.held.drop(e)
+		return nil
 	}
 	key := append(q.keyOf(timerEntry, at), name...)
 	if _, known := e.MapGet(string(key)); !known {
@@ -168,6 +199,13 @@ func (q *queue) Blocks(at int64) (bool, error) {
 	watermark := q.op.Time.Watermark
 	if at <= watermark {
 		return false, nil
+	}
+	e, err := q.entries.Whole()
+	if err != nil {
+		return false, err
+	}
+	if held, ok := q.held.of(e); ok {
+		return watermark < held && held < at && !isFarAhead(at), nil
 	}
 	e, timer, record, err := q.first()
 	if err != nil {
@@ -201,6 +239,11 @@ func (q *queue) recordKey(r *chain.WaitingRecord) []byte {
 
 // Hold implements chain.Waiting.
 func (q *queue) Hold(r chain.WaitingRecord) error {
+	e, err := q.entries.Whole()
+	if err != nil {
+		return err
+	}
+	q.held.spill(e)
 	if r.Number == 0 {
 		r.Number = q.op.Runtime.NextNumber()
 		if err := q.forgetPastTimers(); err != nil {
@@ -297,6 +340,9 @@ func (q *queue) Take(argument int) (*chain.WaitingRecord, error) {
 
 // Earliest implements chain.Waiting.
 func (q *queue) Earliest() (at int64, found bool) {
+	if e, err := q.entries.Whole(); err == nil && e.MapLen() == 0 { // a held timer stays held
+		return math.MaxInt64, false
+	}
 	_, _, record, err := q.first()
 	if err != nil || record == nil { // the next read of the records reports the error
 		return math.MaxInt64, false

@@ -17,7 +17,7 @@ type timerChange struct {
 	number int   // ofHost for a timer that came from the host
 	group  uint32
 	set    bool
-	// `void` is set if the timer fired before the change was flushed. `repeats` is set if, in a run, this change also represents
+	// `void` is set if the timer was due before the change was flushed. `repeats` is set if, in a run, this change also represents
 	// older changes of the same timer.
 	void, repeats bool
 }

@@ -2,6 +2,7 @@ package workingcopy
 
 import (
 	"fmt"
+	"hash/maphash"
 	"math"
 	"slices"
 
@@ -12,7 +13,7 @@ import (
 // Timers is a state that holds timers. The host stores the timers, ordered by time. This type holds only the changes that the host
 // may lack, and the timers that are about to fire.
 //
-// Changes are appended to a log, of which only the end is searched. The changes are sorted when they are flushed, and when their timers
+// Changes are appended to a log, in which only recent ones are looked up. The changes are sorted when they are flushed, and when their timers
 // become due. Memory is thus read sequentially, which is several times faster than a lookup table.
 type Timers struct {
 	store *Store
@@ -22,6 +23,11 @@ type Timers struct {
 	changes                      []timerChange
 	first, framed, taken, sealed int
 	outgoing                     []timerChange
+	// Changes below `passed` are for times that were already reached.
+	passed int
+	// `recent` has, by the hash of a timer, the number of the newest change that has set a timer with that hash, plus one. It is nil
+	// until a timer is deleted.
+	recent *[recentTimers]int
 	// `sent` records which frames carry the changes that are already in frames.
 	sent []timersSent
 
@@ -62,6 +68,9 @@ func (t *Timers) Set(timer Timer, set bool) {
 		return
 	}
 	c := t.change(timer, set)
+	if set && t.recent != nil {
+		*t.recentOf(timer) = c.number + 1
+	}
 	if at := timer.Time(); at > t.reached {
 		t.ownNext = min(t.ownNext, at)
 		return
@@ -72,24 +81,32 @@ func (t *Timers) Set(timer Timer, set bool) {
 	t.fresh = append(t.fresh, c)
 }
 
-// recentChanges is how far deleteRecent looks back.
-const recentChanges = 32
+// recentTimers is about how many timers deleteRecent can find.
+const recentTimers = 4096
 
-// deleteRecent turns a recent change of a timer into its deletion, and reports whether there was one. A busy key that moves its
+func (t *Timers) recentOf(timer Timer) *int {
+	return &t.recent[maphash.String(seed, timer.raw)%recentTimers]
+}
+
+// deleteRecent turns a recent change of a timer into its deletion, and reports whether there was one. A key that moves its
 // timer with each record thus adds one change instead of two.
 func (t *Timers) deleteRecent(timer Timer) bool {
-	at := timer.Time()
-	if at <= t.reached { // a run may have a copy of the change
+	if t.recent == nil {
+		t.recent = new([recentTimers]int)
+	}
+	if timer.Time() <= t.reached { // a run may have a copy of the change
 		return false
 	}
-	recent := t.changes[max(t.taken, t.sealed, t.end()-recentChanges)-t.first:]
-	for i := len(recent) - 1; i >= 0; i-- {
-		if c := &recent[i]; c.time == at && c.timer() == timer {
-			c.set = false
-			return true
-		}
+	number := *t.recentOf(timer) - 1
+	if number < max(t.taken, t.sealed) || number >= t.end() {
+		return false
 	}
-	return false
+	c := &t.changes[number-t.first]
+	if c.timer() != timer {
+		return false
+	}
+	c.set = false
+	return true
 }
 
 func (t *Timers) change(timer Timer, set bool) timerChange {
@@ -134,7 +151,9 @@ func (t *Timers) collect(until int64) {
 	}
 	t.ownNext = math.MaxInt64
 	due := t.store.dueTimers[:0]
-	for i := range t.changes {
+	begin := max(t.passed-t.first, 0)
+	t.passed = t.end()
+	for i := begin; i < len(t.changes); i++ {
 		c := &t.changes[i]
 		switch at := c.time; {
 		case at <= from:
@@ -142,6 +161,7 @@ func (t *Timers) collect(until int64) {
 			due = append(due, *c)
 		default:
 			t.ownNext = min(t.ownNext, at)
+			t.passed = min(t.passed, c.number)
 		}
 	}
 	t.runs.add(t.store.newTimerRun(due))
@@ -241,14 +261,14 @@ func (t *Timers) PopDueExcept(keys map[string]struct{}) (timer Timer, ok bool) {
 		c, alone := t.runs.pop()
 		t.after = max(t.after, c.raw)
 		switch {
-		case !c.set:
-			continue
 		case alone && c.number >= max(t.taken, t.sealed):
-			t.changes[c.number-t.first].void = true // the change is never sent to the host
-		default:
+			t.changes[c.number-t.first].void = true // the host lacks the timer, so the change is never sent
+		case c.set:
 			t.change(c.timer(), false)
 		}
-		return c.timer(), true
+		if c.set {
+			return c.timer(), true
+		}
 	}
 	return Timer{}, false
 }

@@ -204,6 +204,28 @@ func TestTimers_OnlyWhatIsLeftIsFlushed(t *testing.T) {
 	}
 }
 
+// A timer that is moved again and again costs the host nothing for the times that have passed before a flush.
+func TestTimers_PassedDeletionsAreNotFlushed(t *testing.T) {
+	s := New(Options{MaxBytes: 1 << 20})
+	timers := s.Timers(1)
+	timers.Reach(0)
+	require.NoError(t, timers.Answer(&holdfastv1.Timers{}, 0))
+	for at := range int64(100) {
+		timers.Set(s.NewTimer(0, at+1, nil, ""), false)
+		timers.Set(s.NewTimer(0, at+2, nil, ""), true)
+	}
+	if s.Pending() != 101 {
+		t.Errorf("100 moves have left %d changes, want one for each of the 101 times", s.Pending())
+	}
+	timers.Reach(100)
+	if timer, ok := timers.PopDue(); ok {
+		t.Errorf("the deleted timer of %d fires", timer.Time())
+	}
+	if f := s.NextFrame(1, 1<<20); len(f.Sections[0].GetOps()) != 1 || s.Dirty() {
+		t.Errorf("the flush has %v, want only the last timer", f.Sections)
+	}
+}
+
 func TestTimer_IsItsKey(t *testing.T) {
 	timer := New(Options{}).NewTimer(0, -2, []byte("key"), "name")
 	const want = "\xff\xfeHFT\xcb\x2e\x91\x7f\xff\xff\xff\xff\xff\xff\xfe\x00\x03keyname"

@@ -146,4 +146,5 @@ func (b timerBefore) restore() {
 	t.store.unflushed -= len(t.changes[last].raw)
 	t.store.pendingCount--
 	t.changes, t.fresh = t.changes[:last], t.fresh[:b.fresh]
+	t.passed = min(t.passed, t.end())
 }

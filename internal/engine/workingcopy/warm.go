@@ -66,6 +66,8 @@ func touchValues(apart []*overflow) (sum uint32) {
 	for _, o := range apart {
 		if n := len(o.value); n > 0 {
 			sum += uint32(o.value[n-1])
+		} else if o.detail != nil {
+			sum += o.detail.usedAt
 		}
 	}
 	return sum
