@@ -33,15 +33,6 @@ type keyedStage[IN any] struct {
 // warmValues is the number of values whose entries are loaded into the CPU cache at a time.
 const warmValues = 64
 
-// WarmAhead loads the entries of the next values into the processor's cache together. Call WarmAhead for each value i in order.
-// `width` is the number of entries per value.
-func WarmAhead(entries []workingcopy.Entry, i, width int) uint32 {
-	if i%warmValues != 0 {
-		return 0
-	}
-	return workingcopy.Warm(entries[i*width : min((i+warmValues)*width, len(entries))])
-}
-
 // find appends the state entries of v's key to dst.
 func (k *keyedStage[IN]) find(dst []workingcopy.Entry, v IN) ([]workingcopy.Entry, error) {
 	k.scratch = k.encode(k.scratch[:0], v)
@@ -89,9 +80,7 @@ func (k *keyedStage[IN]) lookUp() error {
 	}
 	width := len(k.op.Tables)
 	k.entries = slices.Grow(k.entries[:0], width*len(k.ends))[:width*len(k.ends)]
-	for j, t := range k.op.Tables {
-		t.Entries(k.groups, k.keys, k.ends, k.entries[j:], width)
-	}
+	k.op.FindEntries(k.groups, k.keys, k.ends, k.entries)
 	if k.placement == nil {
 		return nil
 	}
@@ -162,13 +151,7 @@ func (k *keyedStage[IN]) process(n, to int) (int, error) {
 		for k.next < len(k.values) && k.records[k.next] == n {
 			i := k.next
 			k.next++
-			if i%warmValues == 0 {
-				next := k.entries[i*width : min((i+warmValues)*width, len(k.entries))]
-				k.warmed += workingcopy.Warm(next)
-				if timed { // a key with several open windows has a longer value
-					k.warmed += workingcopy.WarmValues(next)
-				}
-			}
+			k.warmed += k.op.WarmAhead(k.entries, i)
 			if k.Batch != nil { // if records may fail, the batch function gets one at a time
 				if err := k.run(k.values[i], k.entries[i*width:(i+1)*width]); err != nil {
 					return n, err
@@ -314,7 +297,7 @@ func (b *Batch[T]) Values() []T { return b.values }
 // Use makes the key of value i the current key.
 func (b *Batch[T]) Use(i int) {
 	width := len(b.op.Tables)
-	b.warmed += WarmAhead(b.entries, i, width)
+	b.warmed += b.op.WarmAhead(b.entries, i)
 	b.op.Current = b.entries[i*width : (i+1)*width]
 	if b.records != nil {
 		b.task.Record = b.records[i]

@@ -33,6 +33,8 @@ type Operator struct {
 	Key []byte
 	// Ahead lists the map entries that records will need, so that those entries can be prefetched.
 	Ahead []Ahead
+	// onlyMap is set by UsesOnly, to the state's index plus one.
+	onlyMap int
 	// `sides` lists the side outputs that the function has opened. sideError holds the failure of an operator downstream of a side
 	// output.
 	sides     []sideOutput

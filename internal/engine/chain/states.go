@@ -47,6 +47,47 @@ func (op *Operator) Use(key []byte) error {
 	return nil
 }
 
+// UsesOnly promises that no further value of this attempt uses any state but the given map. Timers may still use all states. The
+// operator's other entries are then not looked up for values, which saves time, and room in the working copy.
+func (op *Operator) UsesOnly(index int) {
+	if !op.Runtime.CoPartitioned() { // the check of the placement reads the first state
+		op.onlyMap = index + 1
+	}
+}
+
+// FindEntries writes the entries of many keys to `found`, one for each state and key. The keys are given as for Table.Entries.
+func (op *Operator) FindEntries(groups []uint32, keys []byte, ends []int, found []workingcopy.Entry) {
+	width := len(op.Tables)
+	if op.onlyMap > 0 {
+		clear(found)
+		op.Tables[op.onlyMap-1].Entries(groups, keys, ends, found[op.onlyMap-1:], width)
+		return
+	}
+	for j, t := range op.Tables {
+		t.Entries(groups, keys, ends, found[j:], width)
+	}
+}
+
+// WarmAhead loads the entries of the next values into the processor's cache together. Call WarmAhead for each value i in order.
+func (op *Operator) WarmAhead(entries []workingcopy.Entry, i int) uint32 {
+	if i%warmValues != 0 {
+		return 0
+	}
+	return op.warm(entries, i)
+}
+
+func (op *Operator) warm(entries []workingcopy.Entry, i int) uint32 {
+	width := len(op.Tables)
+	next := entries[i*width : min((i+warmValues)*width, len(entries))]
+	switch {
+	case op.onlyMap > 0:
+		return workingcopy.WarmLastCells(next[op.onlyMap-1:], width)
+	case op.Timed: // a key with several open windows has a longer value
+		return workingcopy.Warm(next) + workingcopy.WarmValues(next)
+	}
+	return workingcopy.Warm(next)
+}
+
 // Declare adds a keyed state and returns its index. `rules` is nil for plain values.
 func (op *Operator) Declare(d *holdfastv1.StateDescriptor, rules *workingcopy.Rules) (int, error) {
 	switch {

@@ -53,9 +53,7 @@ func (l *keyList) key(i int) []byte {
 func (l *keyList) lookUp(all bool) error {
 	width := len(l.op.Tables)
 	l.entries = slices.Grow(l.entries[:0], width*len(l.ends))[:width*len(l.ends)]
-	for j, t := range l.op.Tables {
-		t.Entries(l.groups, l.keys, l.ends, l.entries[j:], width)
-	}
+	l.op.FindEntries(l.groups, l.keys, l.ends, l.entries)
 	for i := 0; l.placement != nil && l.task.timers == nil && i < len(l.ends); i++ {
 		if i > 0 && !l.entries[i*width].Loading() {
 			continue
@@ -69,7 +67,12 @@ func (l *keyList) lookUp(all bool) error {
 
 // `warm` loads entries into the CPU cache. Call `warm` for each key in order. The entries were looked up too long ago to still be
 // cached, and after a call the goroutine often runs on another core.
-func (l *keyList) warm(i int) { l.warmed += chain.WarmAhead(l.entries, i, len(l.op.Tables)) }
+func (l *keyList) warm(i int) { l.warmed += l.op.WarmAhead(l.entries, i) }
+
+// warmAll loads the entries of all keys and their values into the CPU cache.
+func (l *keyList) warmAll() {
+	l.warmed += workingcopy.Warm(l.entries) + workingcopy.WarmValues(l.entries)
+}
 
 // `use` makes the i-th key the current one.
 func (l *keyList) use(i int) {

@@ -202,6 +202,9 @@ func (s *Map[K, V]) Whole() (workingcopy.Entry, error) {
 	return e, err
 }
 
+// UsesOnlyThis is chain.Operator.UsesOnly for this map.
+func (s *Map[K, V]) UsesOnlyThis() { s.op.UsesOnly(s.index) }
+
 // Want adds the map of the current key to the next Get, unless the working copy has it.
 func (s *Map[K, V]) Want() error {
 	e, err := s.op.Entry(s.index)

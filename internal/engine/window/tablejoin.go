@@ -36,6 +36,8 @@ type tableJoin[K, L, ROW, R, OUT any] struct {
 	misses  misses
 	// `unique` is set while each key is expected to have one row, as in a table from files.
 	unique bool
+	// `found` holds the result of newestRow.
+	found R
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefinition {
@@ -64,6 +66,9 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 			return err
 		}
 		return j.time.RegisterEventTimeTimer(slot.Earliest)
+	}
+	if !j.inputs.Exist() {
+		j.row.UsesOnlyThis()
 	}
 	row, err := j.rowForValue()
 	if err != nil || row == nil && !j.join.LeftOuter {
@@ -175,13 +180,14 @@ func merged[R any](update *R, merge func(former, update R) (R, error), read func
 	return &row, err
 }
 
-// newestRow returns the newest row of the current key, or nil.
+// newestRow returns the newest row of the current key, or nil. The pointer is valid until the next call.
 func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
 	row, found, err := j.row.Get(true)
 	if err != nil || !found {
 		return nil, err
 	}
-	return &row, nil
+	j.found = row
+	return &j.found, nil
 }
 
 // OnTimer deletes a withdrawn row, or joins the values that have waited once the table is read.

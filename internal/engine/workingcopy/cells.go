@@ -181,6 +181,12 @@ func seek[K anyKey](m *cells, key K) (at Cursor, found bool) {
 
 // `get` returns the cell with the given key, or nil. The pointer is valid until a cell is added or removed.
 func (m *cells) get(key string) *cell {
+	if m.len() == 1 { // a table join has such a map for each key
+		if c := &m.chunks[0][0]; string(c.key()) == key {
+			return c
+		}
+		return nil
+	}
 	if at, found := seek(m, key); found {
 		return at.cell()
 	}

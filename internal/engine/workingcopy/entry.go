@@ -8,8 +8,8 @@ type Entry struct {
 	table *Table
 }
 
-// Loading reports whether the entry waits for its Get.
-func (e Entry) Loading() bool { return e.loading }
+// Loading reports whether the entry waits for its Get. The entry may be empty.
+func (e Entry) Loading() bool { return e.line != nil && e.loading }
 
 // Key returns the encoded key.
 func (e Entry) Key() string { return string(e.KeyBytes()) }
