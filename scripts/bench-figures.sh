@@ -61,9 +61,9 @@ at_once() {
 # measure SUITE - writes the parts of a suite's result into the directory $parts.
 measure() {
   case $1 in
-    flink) by_turns bench-nexmark -steady 5s flink,go,java/headline/2000000 ;;
-    # Pathway takes minutes for sessions.
-    python) by_turns bench-nexmark -steady 10s -events 300000 python,python-sql,quix,bytewax,pathway/join,table python,quix,bytewax/sessions ;;
+    flink) by_turns bench-nexmark -steady 5s flink,go,java/headline/1500000 ;;
+    # Pathway and Quix Streams take minutes for sessions.
+    python) by_turns bench-nexmark -steady 5s -events 300000 python,python-sql,quix,bytewax,pathway/join,table python,bytewax/sessions ;;
     # On the other queries, Flink is far slower on RocksDB than on the heap.
     sql-nexmark) go_benchmarks bench-sql -bench=Nexmark -sql.lap=240000 -sql.rocksdb=q3,q15,q17,q18 ;;
     connectors) by_turns bench-nexmark go,flink,psql/append/400000 go,flink/upsert,parquet/400000 go,flink/avro-nodes/4000000 ;;
