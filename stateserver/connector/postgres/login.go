@@ -23,7 +23,7 @@ import (
 // Login holds the properties with which the source and the sink reach a database.
 type Login struct {
 	URL         string `key:"url" required:"true" doc:"The database, as postgres://user@host:5432/database. It may end in ?sslmode=MODE, and must not contain a password."`
-	User        string `key:"username" doc:"The user, if the URL has none."`
+	User        string `key:"username" doc:"The user. It overrides the user in the URL."`
 	Password    string `key:"password" doc:"A reference to a secret of the nodes: ${env:HOLDFAST_SECRET_NAME} or ${file:NAME}."`
 	SSLMode     string `key:"sslmode" choices:"disable,require,verify-ca,verify-full" doc:"require encrypts, and verifies the server only if ssl.ca.pem is set. verify-ca verifies its certificate, but not its host name. The default is verify-full, or disable for a loopback address."`
 	CA          string `key:"ssl.ca.pem" doc:"The CA certificates to trust instead of the system's, as PEM or a reference to a secret."`
