@@ -197,38 +197,6 @@ def flink_headline() -> list[list[str]]:
     return rows
 
 
-# Transitional: renders a flink.json with one backend for each query. Delete this whole `if` once the file has "headlines".
-if "headlines" not in result("flink"):
-    PLACES = "on the heap", "on `rocksdb`"
-
-    def on(place: str, column: dict[str, float]) -> dict[str, float]:
-        return {f"`{row}`": v for row, v in column.items() if not row.startswith("table") and ("rocksdb" in row) == ("rocksdb" in place)}
-
-    def flink() -> str:
-        report = result("flink")
-        parts = [
-            provenance("flink"),
-            "These figures predate the benchmark's present method, and favour Holdfast. Each query ran on only one backend. Flink had no Bloom filters,\n"
-            "heap timers or mini-batches, and sent whole events to its windows. `table` is left out, because Flink's program kept every bid in state.",
-        ]
-        for place in PLACES:
-            columns = {"Flink": on(place, rates(report, "flink"))}
-            for system in "go", "java":
-                ratio = on(place, against(report, system, "flink"))
-                columns[NAMES[system]] = on(place, rates(report, system))
-                columns[f"{NAMES[system]} against Flink"] = ratio | {"geometric mean": statistics.geometric_mean(ratio.values())}
-            parts += [f"With the state {place}:", by_row(columns)]
-        return "\n\n".join(parts)
-
-    def flink_headline() -> list[list[str]]:
-        what = "windows, state and joins in {} against a warm Flink, {}"
-        return [
-            [what.format(NAMES[system], place), mean_and_spread(list(on(place, against(result("flink"), system, "flink")).values()))]
-            for place in PLACES
-            for system in ("go", "java")
-        ]
-
-
 PYTHON_PEERS = "quix", "bytewax", "pathway"
 PYTHON_SYSTEMS = {"python": "", "python-sql": " with SQL on the nodes"}
 
@@ -306,24 +274,18 @@ CONNECTOR_WORK = {
 }
 
 
-def connector_results() -> dict[str, Any]:
-    # Transitional: the suite connectors includes avro-nodes. Read only connectors.json once avro-nodes.json is gone.
-    return {name: report for name in ("connectors", "avro-nodes") if (report := result(name))}
-
-
 def connector_ratios() -> list[Any]:
     """Go against Flink in each row of CONNECTOR_WORK."""
-    found = [r for report in connector_results().values() for r in ratios(report, "go", "flink")]
+    found = ratios(result("connectors"), "go", "flink")
     return [r for row in CONNECTOR_WORK for r in found if r["row"] == row]
 
 
 def connectors() -> str:
     """The rates of the connectors against Flink's."""
-    results = connector_results()
-    measured = [row for report in results.values() for row in report["rows"]]
+    report = result("connectors")
 
     def rate(ratio: Any, system: str) -> str:
-        row = find(measured, f"[row={ratio['row']},events={ratio['events']},system={system}]")
+        row = find(report["rows"], f"[row={ratio['row']},events={ratio['events']},system={system}]")
         files = f", {row['files']['median']:.0f} files" if "files" in row else ""
         return number(row["per_core_second"]["median"]) + files
 
@@ -333,9 +295,8 @@ def connectors() -> str:
         for r in connector_ratios()
     ]
     head = ["work", "rows", "Go, per core-second", "Flink, per core-second", "ratio per core-second", "ratio per second"]
-    links = ", ".join(f"[{name}](figures/{name}.json)" for name in results)
-    parts = [f"{machines(results)} Raw result: {links}.", markdown(head, rows)]
-    for r in ratios(results["connectors"], "go", "psql"):
+    parts = [origin("connectors"), markdown(head, rows)]
+    for r in ratios(report, "go", "psql"):
         parts.append(f"The append from Kafka reaches {cell(r['per_second'], 'ratio')} of the rows per second of `psql \\copy` from a CSV file.")
     return "\n\n".join(parts)
 
@@ -377,9 +338,8 @@ def large_state_ratios() -> str:
 def headline() -> str:
     """The few figures of the README."""
     rows = flink_headline()
-    if result("sql-nexmark"):
-        each = [m["ratio"] for m in queries("sql-nexmark").values()]
-        rows.append(["Nexmark's queries in SQL against a warm Flink SQL", mean_and_spread(each)])
+    each = [m["ratio"] for m in queries("sql-nexmark").values()]
+    rows.append(["Nexmark's queries in SQL against a warm Flink SQL", mean_and_spread(each)])
     rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
     for system, how in PYTHON_SYSTEMS.items():
         peers = [against(result("python"), system, peer) for peer in PYTHON_PEERS]
@@ -387,13 +347,7 @@ def headline() -> str:
             rows.append([f"Python{how} against the fastest of Quix Streams, Bytewax and Pathway", spread(least)])
     each = [r["per_core_second"]["median"] for r in connector_ratios()]
     rows.append(["PostgreSQL, Parquet and Avro in Go against a warm Flink", spread(each)])
-    text = markdown(["", ""], rows)
-    # Transitional: delete both notes once all suites have run at one commit.
-    if not result("sql-nexmark"):
-        text += "\n\nSQL runs Nexmark at 1.9 times the rate of Flink SQL in the geometric mean, and 1.1 times at worst."
-    if "headlines" not in result("flink"):
-        text += "\n\nIn the first four rows, Flink lacked some ordinary tuning."
-    return text
+    return markdown(["", ""], rows)
 
 
 def replace(text: str, name: str, new: str) -> str:
@@ -408,6 +362,9 @@ def main() -> None:
         DOCS / "performance.md": {
             "flink": flink(),
             "python": python(),
+            "sql": sql(),
+            "sql-nexmark": sql_nexmark(),
+            "tpch": tpch(),
             "connectors": connectors(),
             "large state": large_state(),
             "figures": table(),
@@ -415,9 +372,6 @@ def main() -> None:
         },
         DOCS.parent / "README.md": {"headline": headline()},
     }
-    for name, write in ("sql", sql), ("sql-nexmark", sql_nexmark), ("tpch", tpch):
-        if result(name):  # without a raw result, the page keeps its table
-            pages[DOCS / "performance.md"][name] = write()
     for page, tables in pages.items():
         text = before = page.read_text()
         for name, new in tables.items():
