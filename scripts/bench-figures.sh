@@ -2,7 +2,6 @@
 # bench-figures.sh [SUITE...] - measures every published figure at the current commit, or only the named suites.
 # Run it again to continue after an interruption. Results collect in build/figures/COMMIT. Once all suites are there, they replace
 # docs/figures, and the tables of the pages are written. integration/nexmark/README.md lists the suites and what they need.
-# env: LARGE_STATE_GB, the sizes of the suite large-state, as in '12 1.2' (default: 12)
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -43,7 +42,7 @@ go_benchmarks() {
 
 large_state() {
   local gb system
-  for gb in ${LARGE_STATE_GB:-12}; do
+  for gb in 12 1.2; do
     for system in holdfast flink; do
       [ ! -f "$parts/$gb-$system.json" ] || continue
       make -s bench-large-state LARGE_STATE_TURNS="$system:$gb" TEST_ARGS="-vet=off -brief -report $parts/unfinished"
