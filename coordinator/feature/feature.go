@@ -95,4 +95,7 @@ const (
 	SQLJobs          Feature = 12 // the nodes run jobs from stored plans, with aligned checkpoints
 	FunctionKinds    Feature = 12 // inputs name the kinds of functions that their records have passed
 	OwnPolicies      Feature = 12 // a job that skips records does not skip one whose failure the program has reported
+
+	ProgramDefaults Feature = 13 // a job names the release whose behaviour its program has
+	NamedLayouts    Feature = 13 // the plan of a SQL job names the layouts of its state
 )
