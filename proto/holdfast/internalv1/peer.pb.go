@@ -619,8 +619,10 @@ type ExchangeWatermark struct {
 	NewestMs *int64 `protobuf:"zigzag64,7,opt,name=newest_ms,json=newestMs,proto3,oneof" json:"newest_ms,omitempty"`
 	// As in Watermark.
 	JoinDataTimeMs *int64 `protobuf:"zigzag64,8,opt,name=join_data_time_ms,json=joinDataTimeMs,proto3,oneof" json:"join_data_time_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Set at the end of time if a drain has caused it, and a later run continues the sender's input.
+	Drained       bool `protobuf:"varint,9,opt,name=drained,proto3" json:"drained,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExchangeWatermark) Reset() {
@@ -707,6 +709,13 @@ func (x *ExchangeWatermark) GetJoinDataTimeMs() int64 {
 		return *x.JoinDataTimeMs
 	}
 	return 0
+}
+
+func (x *ExchangeWatermark) GetDrained() bool {
+	if x != nil {
+		return x.Drained
+	}
+	return false
 }
 
 type ExchangeRecords struct {
@@ -3146,7 +3155,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x03end\x18\a \x01(\bH\x00R\x03end\x12\x1c\n" +
 	"\bfinished\x18\b \x01(\bH\x00R\bfinished\x12G\n" +
 	"\twatermark\x18\t \x01(\v2'.holdfast.internal.v1.ExchangeWatermarkH\x00R\twatermarkB\t\n" +
-	"\acontent\"\xba\x02\n" +
+	"\acontent\"\xd4\x02\n" +
 	"\x11ExchangeWatermark\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x12R\x06timeMs\x12\x12\n" +
 	"\x04idle\x18\x02 \x01(\bR\x04idle\x12%\n" +
@@ -3156,7 +3165,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\aloading\x18\x05 \x01(\bR\aloading\x12\x16\n" +
 	"\x06vacant\x18\x06 \x01(\bR\x06vacant\x12 \n" +
 	"\tnewest_ms\x18\a \x01(\x12H\x01R\bnewestMs\x88\x01\x01\x12.\n" +
-	"\x11join_data_time_ms\x18\b \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01B\x0f\n" +
+	"\x11join_data_time_ms\x18\b \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01\x12\x18\n" +
+	"\adrained\x18\t \x01(\bR\adrainedB\x0f\n" +
 	"\r_data_time_msB\f\n" +
 	"\n" +
 	"_newest_msB\x14\n" +

@@ -360,6 +360,8 @@ type Job struct {
 	OutputInlineBytes uint64 `protobuf:"varint,32,opt,name=output_inline_bytes,json=outputInlineBytes,proto3" json:"output_inline_bytes,omitempty"`
 	// The user has accepted that records of one key are in several partitions.
 	PartitioningAccepted bool `protobuf:"varint,33,opt,name=partitioning_accepted,json=partitioningAccepted,proto3" json:"partitioning_accepted,omitempty"`
+	// The user has accepted that windows which an earlier run has closed open again, and overwrite their rows.
+	ReopeningAccepted bool `protobuf:"varint,170,opt,name=reopening_accepted,json=reopeningAccepted,proto3" json:"reopening_accepted,omitempty"`
 	// Sinks of this job that another job took over and then finished at another target, or discarded. A second restore
 	// could not learn that from their markers.
 	SettledSinks []string `protobuf:"bytes,34,rep,name=settled_sinks,json=settledSinks,proto3" json:"settled_sinks,omitempty"`
@@ -709,6 +711,13 @@ func (x *Job) GetOutputInlineBytes() uint64 {
 func (x *Job) GetPartitioningAccepted() bool {
 	if x != nil {
 		return x.PartitioningAccepted
+	}
+	return false
+}
+
+func (x *Job) GetReopeningAccepted() bool {
+	if x != nil {
+		return x.ReopeningAccepted
 	}
 	return false
 }
@@ -2507,7 +2516,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
 	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12*\n" +
-	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xf5\x18\n" +
+	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xa5\x19\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2546,7 +2555,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\voutput_heir\x18\x1f \x01(\tR\n" +
 	"outputHeir\x12.\n" +
 	"\x13output_inline_bytes\x18  \x01(\x04R\x11outputInlineBytes\x123\n" +
-	"\x15partitioning_accepted\x18! \x01(\bR\x14partitioningAccepted\x12#\n" +
+	"\x15partitioning_accepted\x18! \x01(\bR\x14partitioningAccepted\x12.\n" +
+	"\x12reopening_accepted\x18\xaa\x01 \x01(\bR\x11reopeningAccepted\x12#\n" +
 	"\rsettled_sinks\x18\" \x03(\tR\fsettledSinks\x12\x1e\n" +
 	"\n" +
 	"generation\x18# \x01(\rR\n" +

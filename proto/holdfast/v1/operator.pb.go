@@ -2097,8 +2097,10 @@ type Assign struct {
 	// If `withdrawals` is set: the watermark that each window and join of the chain had reached in the restored snapshot,
 	// by uid. It applies until the first Watermark reaches the operator (docs/internals/protocol.md, 15.5).
 	RestoredWatermarksMs map[string]int64 `protobuf:"bytes,82,rep,name=restored_watermarks_ms,json=restoredWatermarksMs,proto3" json:"restored_watermarks_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"zigzag64,2,opt,name=value"`
-	unknownFields        protoimpl.UnknownFields
-	sizeCache            protoimpl.SizeCache
+	// Set if the holds that nodes run take results by their lanes (docs/internals/timing.md).
+	Lanes         bool `protobuf:"varint,83,opt,name=lanes,proto3" json:"lanes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Assign) Reset() {
@@ -2374,6 +2376,13 @@ func (x *Assign) GetRestoredWatermarksMs() map[string]int64 {
 		return x.RestoredWatermarksMs
 	}
 	return nil
+}
+
+func (x *Assign) GetLanes() bool {
+	if x != nil {
+		return x.Lanes
+	}
+	return false
 }
 
 // ClosedWindows says which windows of an operator have been discarded permanently, regardless of its current allowed
@@ -2925,7 +2934,9 @@ type KeySection struct {
 	Parts []byte `protobuf:"bytes,6,opt,name=parts,proto3" json:"parts,omitempty"`
 	Pages bool   `protobuf:"varint,7,opt,name=pages,proto3" json:"pages,omitempty"`
 	// An alternative to `keys`, for a state of the kind TIMERS: read the timers that are due.
-	Due           *DueTimers `protobuf:"bytes,8,opt,name=due,proto3" json:"due,omitempty"`
+	Due *DueTimers `protobuf:"bytes,8,opt,name=due,proto3" json:"due,omitempty"`
+	// An alternative to `keys`: list the keys that have a value, from this position on. The first position is empty.
+	ListFrom      []byte `protobuf:"bytes,9,opt,name=list_from,json=listFrom,proto3,oneof" json:"list_from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3012,6 +3023,13 @@ func (x *KeySection) GetPages() bool {
 func (x *KeySection) GetDue() *DueTimers {
 	if x != nil {
 		return x.Due
+	}
+	return nil
+}
+
+func (x *KeySection) GetListFrom() []byte {
+	if x != nil {
+		return x.ListFrom
 	}
 	return nil
 }
@@ -3173,7 +3191,9 @@ type ValueSection struct {
 	// Index in Get.sections.
 	Section uint32 `protobuf:"varint,5,opt,name=section,proto3" json:"section,omitempty"`
 	// The due timers, in answer to KeySection.due.
-	Timers        *Timers `protobuf:"bytes,6,opt,name=timers,proto3" json:"timers,omitempty"`
+	Timers *Timers `protobuf:"bytes,6,opt,name=timers,proto3" json:"timers,omitempty"`
+	// The answer to KeySection.list_from. Hosts up to release 0.4.0 leave it out.
+	Listed        *ListedKeys `protobuf:"bytes,7,opt,name=listed,proto3" json:"listed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3250,6 +3270,94 @@ func (x *ValueSection) GetTimers() *Timers {
 	return nil
 }
 
+func (x *ValueSection) GetListed() *ListedKeys {
+	if x != nil {
+		return x.Listed
+	}
+	return nil
+}
+
+// ListedKeys is a page of the keys of a state.
+type ListedKeys struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The length of each key in bytes, in order.
+	Lengths []uint32 `protobuf:"varint,1,rep,packed,name=lengths,proto3" json:"lengths,omitempty"`
+	Keys    []byte   `protobuf:"bytes,2,opt,name=keys,proto3" json:"keys,omitempty"`
+	// For a co-partitioned subtask, the key group of each key.
+	KeyGroups []uint32 `protobuf:"varint,3,rep,packed,name=key_groups,json=keyGroups,proto3" json:"key_groups,omitempty"`
+	// The position of the next page. Empty after the last page.
+	Next []byte `protobuf:"bytes,4,opt,name=next,proto3" json:"next,omitempty"`
+	// The size of the keys' values in bytes.
+	ValueBytes    uint64 `protobuf:"varint,5,opt,name=value_bytes,json=valueBytes,proto3" json:"value_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListedKeys) Reset() {
+	*x = ListedKeys{}
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListedKeys) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListedKeys) ProtoMessage() {}
+
+func (x *ListedKeys) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListedKeys.ProtoReflect.Descriptor instead.
+func (*ListedKeys) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
+}
+
+func (x *ListedKeys) GetLengths() []uint32 {
+	if x != nil {
+		return x.Lengths
+	}
+	return nil
+}
+
+func (x *ListedKeys) GetKeys() []byte {
+	if x != nil {
+		return x.Keys
+	}
+	return nil
+}
+
+func (x *ListedKeys) GetKeyGroups() []uint32 {
+	if x != nil {
+		return x.KeyGroups
+	}
+	return nil
+}
+
+func (x *ListedKeys) GetNext() []byte {
+	if x != nil {
+		return x.Next
+	}
+	return nil
+}
+
+func (x *ListedKeys) GetValueBytes() uint64 {
+	if x != nil {
+		return x.ValueBytes
+	}
+	return 0
+}
+
 // Timers holds timers in columns, ordered by time.
 type Timers struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3266,7 +3374,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3278,7 +3386,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3291,7 +3399,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Timers) GetLengths() []uint32 {
@@ -3335,7 +3443,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3347,7 +3455,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3360,7 +3468,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Flush) GetFencingToken() uint64 {
@@ -3404,7 +3512,7 @@ type FlushSection struct {
 
 func (x *FlushSection) Reset() {
 	*x = FlushSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3416,7 +3524,7 @@ func (x *FlushSection) String() string {
 func (*FlushSection) ProtoMessage() {}
 
 func (x *FlushSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3429,7 +3537,7 @@ func (x *FlushSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushSection.ProtoReflect.Descriptor instead.
 func (*FlushSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FlushSection) GetStateId() uint32 {
@@ -3500,7 +3608,7 @@ type SinkOutput struct {
 
 func (x *SinkOutput) Reset() {
 	*x = SinkOutput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3512,7 +3620,7 @@ func (x *SinkOutput) String() string {
 func (*SinkOutput) ProtoMessage() {}
 
 func (x *SinkOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3525,7 +3633,7 @@ func (x *SinkOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkOutput.ProtoReflect.Descriptor instead.
 func (*SinkOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *SinkOutput) GetFencingToken() uint64 {
@@ -3580,7 +3688,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3592,7 +3700,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3605,7 +3713,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Input) GetFencingToken() uint64 {
@@ -3654,7 +3762,7 @@ type InputProcessed struct {
 
 func (x *InputProcessed) Reset() {
 	*x = InputProcessed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3666,7 +3774,7 @@ func (x *InputProcessed) String() string {
 func (*InputProcessed) ProtoMessage() {}
 
 func (x *InputProcessed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3679,7 +3787,7 @@ func (x *InputProcessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputProcessed.ProtoReflect.Descriptor instead.
 func (*InputProcessed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *InputProcessed) GetFencingToken() uint64 {
@@ -3727,7 +3835,7 @@ type OutputBatch struct {
 
 func (x *OutputBatch) Reset() {
 	*x = OutputBatch{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3739,7 +3847,7 @@ func (x *OutputBatch) String() string {
 func (*OutputBatch) ProtoMessage() {}
 
 func (x *OutputBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3752,7 +3860,7 @@ func (x *OutputBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputBatch.ProtoReflect.Descriptor instead.
 func (*OutputBatch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *OutputBatch) GetKeyLengths() []uint32 {
@@ -3853,7 +3961,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3865,7 +3973,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3878,7 +3986,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Origin) GetOperatorUid() string {
@@ -3941,7 +4049,7 @@ type OutputHeaders struct {
 
 func (x *OutputHeaders) Reset() {
 	*x = OutputHeaders{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3953,7 +4061,7 @@ func (x *OutputHeaders) String() string {
 func (*OutputHeaders) ProtoMessage() {}
 
 func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3966,7 +4074,7 @@ func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeaders.ProtoReflect.Descriptor instead.
 func (*OutputHeaders) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *OutputHeaders) GetRecord() uint32 {
@@ -3994,7 +4102,7 @@ type OutputHeader struct {
 
 func (x *OutputHeader) Reset() {
 	*x = OutputHeader{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4006,7 +4114,7 @@ func (x *OutputHeader) String() string {
 func (*OutputHeader) ProtoMessage() {}
 
 func (x *OutputHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4019,7 +4127,7 @@ func (x *OutputHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeader.ProtoReflect.Descriptor instead.
 func (*OutputHeader) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OutputHeader) GetKey() string {
@@ -4047,7 +4155,7 @@ type SinkAck struct {
 
 func (x *SinkAck) Reset() {
 	*x = SinkAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4059,7 +4167,7 @@ func (x *SinkAck) String() string {
 func (*SinkAck) ProtoMessage() {}
 
 func (x *SinkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4072,7 +4180,7 @@ func (x *SinkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkAck.ProtoReflect.Descriptor instead.
 func (*SinkAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *SinkAck) GetFencingToken() uint64 {
@@ -4102,7 +4210,7 @@ type FlushAck struct {
 
 func (x *FlushAck) Reset() {
 	*x = FlushAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4222,7 @@ func (x *FlushAck) String() string {
 func (*FlushAck) ProtoMessage() {}
 
 func (x *FlushAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4235,7 @@ func (x *FlushAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushAck.ProtoReflect.Descriptor instead.
 func (*FlushAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *FlushAck) GetFencingToken() uint64 {
@@ -4167,7 +4275,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4179,7 +4287,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4192,7 +4300,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Barrier) GetFencingToken() uint64 {
@@ -4255,7 +4363,7 @@ type BarrierPassed struct {
 
 func (x *BarrierPassed) Reset() {
 	*x = BarrierPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4267,7 +4375,7 @@ func (x *BarrierPassed) String() string {
 func (*BarrierPassed) ProtoMessage() {}
 
 func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4280,7 +4388,7 @@ func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierPassed.ProtoReflect.Descriptor instead.
 func (*BarrierPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *BarrierPassed) GetFencingToken() uint64 {
@@ -4341,7 +4449,7 @@ type CheckpointReady struct {
 
 func (x *CheckpointReady) Reset() {
 	*x = CheckpointReady{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4353,7 +4461,7 @@ func (x *CheckpointReady) String() string {
 func (*CheckpointReady) ProtoMessage() {}
 
 func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4366,7 +4474,7 @@ func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReady.ProtoReflect.Descriptor instead.
 func (*CheckpointReady) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *CheckpointReady) GetFencingToken() uint64 {
@@ -4442,7 +4550,7 @@ type CheckpointComplete struct {
 
 func (x *CheckpointComplete) Reset() {
 	*x = CheckpointComplete{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4454,7 +4562,7 @@ func (x *CheckpointComplete) String() string {
 func (*CheckpointComplete) ProtoMessage() {}
 
 func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4467,7 +4575,7 @@ func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointComplete.ProtoReflect.Descriptor instead.
 func (*CheckpointComplete) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CheckpointComplete) GetFencingToken() uint64 {
@@ -4509,7 +4617,7 @@ type CheckpointAborted struct {
 
 func (x *CheckpointAborted) Reset() {
 	*x = CheckpointAborted{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4521,7 +4629,7 @@ func (x *CheckpointAborted) String() string {
 func (*CheckpointAborted) ProtoMessage() {}
 
 func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4534,7 +4642,7 @@ func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointAborted.ProtoReflect.Descriptor instead.
 func (*CheckpointAborted) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckpointAborted) GetFencingToken() uint64 {
@@ -4570,7 +4678,7 @@ type Revoke struct {
 
 func (x *Revoke) Reset() {
 	*x = Revoke{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4582,7 +4690,7 @@ func (x *Revoke) String() string {
 func (*Revoke) ProtoMessage() {}
 
 func (x *Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4595,7 +4703,7 @@ func (x *Revoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revoke.ProtoReflect.Descriptor instead.
 func (*Revoke) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Revoke) GetFencingToken() uint64 {
@@ -4624,7 +4732,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4636,7 +4744,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4649,7 +4757,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Fenced) GetFencingToken() uint64 {
@@ -4679,7 +4787,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4691,7 +4799,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4704,7 +4812,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Refused) GetFencingToken() uint64 {
@@ -4739,7 +4847,7 @@ type JobEnded struct {
 
 func (x *JobEnded) Reset() {
 	*x = JobEnded{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4751,7 +4859,7 @@ func (x *JobEnded) String() string {
 func (*JobEnded) ProtoMessage() {}
 
 func (x *JobEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4764,7 +4872,7 @@ func (x *JobEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnded.ProtoReflect.Descriptor instead.
 func (*JobEnded) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *JobEnded) GetStatus() JobStatus {
@@ -4797,7 +4905,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4809,7 +4917,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4822,7 +4930,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *GoAway) GetReason() *Error {
@@ -4859,7 +4967,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4871,7 +4979,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4884,7 +4992,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Failed) GetFencingToken() uint64 {
@@ -4921,7 +5029,7 @@ type EndOfInput struct {
 
 func (x *EndOfInput) Reset() {
 	*x = EndOfInput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4933,7 +5041,7 @@ func (x *EndOfInput) String() string {
 func (*EndOfInput) ProtoMessage() {}
 
 func (x *EndOfInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4946,7 +5054,7 @@ func (x *EndOfInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndOfInput.ProtoReflect.Descriptor instead.
 func (*EndOfInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *EndOfInput) GetFencingToken() uint64 {
@@ -4981,7 +5089,7 @@ type Finished struct {
 
 func (x *Finished) Reset() {
 	*x = Finished{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4993,7 +5101,7 @@ func (x *Finished) String() string {
 func (*Finished) ProtoMessage() {}
 
 func (x *Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5006,7 +5114,7 @@ func (x *Finished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finished.ProtoReflect.Descriptor instead.
 func (*Finished) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Finished) GetFencingToken() uint64 {
@@ -5055,14 +5163,17 @@ type SourceTimes struct {
 	// The newest Watermark.time_at_end_ms for which everything is processed.
 	TimeAtEndMs *int64 `protobuf:"zigzag64,4,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
 	// The source has more splits than when the client last looked, so the host should send DiscoverSplits now.
-	SplitsAdded   bool `protobuf:"varint,5,opt,name=splits_added,json=splitsAdded,proto3" json:"splits_added,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	SplitsAdded bool `protobuf:"varint,5,opt,name=splits_added,json=splitsAdded,proto3" json:"splits_added,omitempty"`
+	// The lowest timestamp that the attempt has processed. Sent whenever it falls, if Assign.closed_windows has an
+	// ended_through_ms.
+	MinTimestampMs *int64 `protobuf:"zigzag64,6,opt,name=min_timestamp_ms,json=minTimestampMs,proto3,oneof" json:"min_timestamp_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *SourceTimes) Reset() {
 	*x = SourceTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5074,7 +5185,7 @@ func (x *SourceTimes) String() string {
 func (*SourceTimes) ProtoMessage() {}
 
 func (x *SourceTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5087,7 +5198,7 @@ func (x *SourceTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTimes.ProtoReflect.Descriptor instead.
 func (*SourceTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SourceTimes) GetFencingToken() uint64 {
@@ -5125,6 +5236,13 @@ func (x *SourceTimes) GetSplitsAdded() bool {
 	return false
 }
 
+func (x *SourceTimes) GetMinTimestampMs() int64 {
+	if x != nil && x.MinTimestampMs != nil {
+		return *x.MinTimestampMs
+	}
+	return 0
+}
+
 type SplitTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The index of the split. The splits from Assign are numbered first, followed by those from AddSplits.
@@ -5146,7 +5264,7 @@ type SplitTime struct {
 
 func (x *SplitTime) Reset() {
 	*x = SplitTime{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5158,7 +5276,7 @@ func (x *SplitTime) String() string {
 func (*SplitTime) ProtoMessage() {}
 
 func (x *SplitTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5171,7 +5289,7 @@ func (x *SplitTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitTime.ProtoReflect.Descriptor instead.
 func (*SplitTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SplitTime) GetSplit() uint32 {
@@ -5247,7 +5365,7 @@ type Watermark struct {
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5259,7 +5377,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5272,7 +5390,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Watermark) GetFencingToken() uint64 {
@@ -5363,7 +5481,7 @@ type WatermarkPassed struct {
 
 func (x *WatermarkPassed) Reset() {
 	*x = WatermarkPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5375,7 +5493,7 @@ func (x *WatermarkPassed) String() string {
 func (*WatermarkPassed) ProtoMessage() {}
 
 func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5388,7 +5506,7 @@ func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkPassed.ProtoReflect.Descriptor instead.
 func (*WatermarkPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *WatermarkPassed) GetFencingToken() uint64 {
@@ -5585,7 +5703,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12)\n" +
 	"\x10backpressured_ms\x18\x03 \x01(\x04R\x0fbackpressuredMs\"+\n" +
 	"\rHeartbeatEcho\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x88\r\n" +
+	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x9e\r\n" +
 	"\x06Assign\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12!\n" +
@@ -5626,7 +5744,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\x12 \n" +
 	"\vwithdrawals\x18P \x01(\bR\vwithdrawals\x12&\n" +
 	"\x0fmax_state_bytes\x18Q \x01(\x04R\rmaxStateBytes\x12c\n" +
-	"\x16restored_watermarks_ms\x18R \x03(\v2-.holdfast.v1.Assign.RestoredWatermarksMsEntryR\x14restoredWatermarksMs\x1aG\n" +
+	"\x16restored_watermarks_ms\x18R \x03(\v2-.holdfast.v1.Assign.RestoredWatermarksMsEntryR\x14restoredWatermarksMs\x12\x14\n" +
+	"\x05lanes\x18S \x01(\bR\x05lanes\x1aG\n" +
 	"\x19RestoredWatermarksMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x12R\x05value:\x028\x01B\x1a\n" +
@@ -5675,7 +5794,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\x04R\trequestId\x123\n" +
-	"\bsections\x18\x03 \x03(\v2\x17.holdfast.v1.KeySectionR\bsections\"\x85\x02\n" +
+	"\bsections\x18\x03 \x03(\v2\x17.holdfast.v1.KeySectionR\bsections\"\xb5\x02\n" +
 	"\n" +
 	"KeySection\x12\x19\n" +
 	"\bstate_id\x18\x01 \x01(\rR\astateId\x12 \n" +
@@ -5686,9 +5805,12 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\fpart_lengths\x18\x05 \x03(\rR\vpartLengths\x12\x14\n" +
 	"\x05parts\x18\x06 \x01(\fR\x05parts\x12\x14\n" +
 	"\x05pages\x18\a \x01(\bR\x05pages\x12(\n" +
-	"\x03due\x18\b \x01(\v2\x16.holdfast.v1.DueTimersR\x03dueB\f\n" +
+	"\x03due\x18\b \x01(\v2\x16.holdfast.v1.DueTimersR\x03due\x12 \n" +
+	"\tlist_from\x18\t \x01(\fH\x01R\blistFrom\x88\x01\x01B\f\n" +
 	"\n" +
-	"_key_group\"d\n" +
+	"_key_groupB\f\n" +
+	"\n" +
+	"_list_from\"d\n" +
 	"\tDueTimers\x12\x1e\n" +
 	"\buntil_ms\x18\x01 \x01(\x12H\x00R\auntilMs\x88\x01\x01\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\fR\x05after\x12\x14\n" +
@@ -5700,14 +5822,24 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"request_id\x18\x02 \x01(\x04R\trequestId\x125\n" +
 	"\bsections\x18\x03 \x03(\v2\x19.holdfast.v1.ValueSectionR\bsections\x12\x12\n" +
 	"\x04last\x18\x04 \x01(\bR\x04last\x12\x17\n" +
-	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\"\xc3\x01\n" +
+	"\atime_ms\x18\x05 \x01(\x03R\x06timeMs\"\xf4\x01\n" +
 	"\fValueSection\x12\x19\n" +
 	"\bstate_id\x18\x01 \x01(\rR\astateId\x12\x14\n" +
 	"\x05found\x18\x02 \x01(\fR\x05found\x12#\n" +
 	"\rvalue_lengths\x18\x03 \x03(\rR\fvalueLengths\x12\x16\n" +
 	"\x06values\x18\x04 \x01(\fR\x06values\x12\x18\n" +
 	"\asection\x18\x05 \x01(\rR\asection\x12+\n" +
-	"\x06timers\x18\x06 \x01(\v2\x13.holdfast.v1.TimersR\x06timers\"\x83\x01\n" +
+	"\x06timers\x18\x06 \x01(\v2\x13.holdfast.v1.TimersR\x06timers\x12/\n" +
+	"\x06listed\x18\a \x01(\v2\x17.holdfast.v1.ListedKeysR\x06listed\"\x8e\x01\n" +
+	"\n" +
+	"ListedKeys\x12\x18\n" +
+	"\alengths\x18\x01 \x03(\rR\alengths\x12\x12\n" +
+	"\x04keys\x18\x02 \x01(\fR\x04keys\x12\x1d\n" +
+	"\n" +
+	"key_groups\x18\x03 \x03(\rR\tkeyGroups\x12\x12\n" +
+	"\x04next\x18\x04 \x01(\fR\x04next\x12\x1f\n" +
+	"\vvalue_bytes\x18\x05 \x01(\x04R\n" +
+	"valueBytes\"\x83\x01\n" +
 	"\x06Timers\x12\x18\n" +
 	"\alengths\x18\x01 \x03(\rR\alengths\x12\x16\n" +
 	"\x06timers\x18\x02 \x01(\fR\x06timers\x12\x1d\n" +
@@ -5851,14 +5983,16 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x123\n" +
 	"\tpositions\x18\x03 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12C\n" +
 	"\x0foperator_states\x18\x04 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xd6\x01\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x9a\x02\n" +
 	"\vSourceTimes\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12.\n" +
 	"\x06splits\x18\x02 \x03(\v2\x16.holdfast.v1.SplitTimeR\x06splits\x12\x12\n" +
 	"\x04last\x18\x03 \x01(\bR\x04last\x12(\n" +
 	"\x0etime_at_end_ms\x18\x04 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01\x12!\n" +
-	"\fsplits_added\x18\x05 \x01(\bR\vsplitsAddedB\x11\n" +
-	"\x0f_time_at_end_ms\"\xf9\x01\n" +
+	"\fsplits_added\x18\x05 \x01(\bR\vsplitsAdded\x12-\n" +
+	"\x10min_timestamp_ms\x18\x06 \x01(\x12H\x01R\x0eminTimestampMs\x88\x01\x01B\x11\n" +
+	"\x0f_time_at_end_msB\x13\n" +
+	"\x11_min_timestamp_ms\"\xf9\x01\n" +
 	"\tSplitTime\x12\x14\n" +
 	"\x05split\x18\x01 \x01(\rR\x05split\x12-\n" +
 	"\x10max_timestamp_ms\x18\x02 \x01(\x12H\x00R\x0emaxTimestampMs\x88\x01\x01\x12\x15\n" +
@@ -5922,7 +6056,7 @@ func file_holdfast_v1_operator_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_operator_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 59)
+var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
 var file_holdfast_v1_operator_proto_goTypes = []any{
 	(FlushOp)(0),                  // 0: holdfast.v1.FlushOp
 	(FailureClass)(0),             // 1: holdfast.v1.FailureClass
@@ -5955,68 +6089,69 @@ var file_holdfast_v1_operator_proto_goTypes = []any{
 	(*DueTimers)(nil),             // 28: holdfast.v1.DueTimers
 	(*Values)(nil),                // 29: holdfast.v1.Values
 	(*ValueSection)(nil),          // 30: holdfast.v1.ValueSection
-	(*Timers)(nil),                // 31: holdfast.v1.Timers
-	(*Flush)(nil),                 // 32: holdfast.v1.Flush
-	(*FlushSection)(nil),          // 33: holdfast.v1.FlushSection
-	(*SinkOutput)(nil),            // 34: holdfast.v1.SinkOutput
-	(*Input)(nil),                 // 35: holdfast.v1.Input
-	(*InputProcessed)(nil),        // 36: holdfast.v1.InputProcessed
-	(*OutputBatch)(nil),           // 37: holdfast.v1.OutputBatch
-	(*Origin)(nil),                // 38: holdfast.v1.Origin
-	(*OutputHeaders)(nil),         // 39: holdfast.v1.OutputHeaders
-	(*OutputHeader)(nil),          // 40: holdfast.v1.OutputHeader
-	(*SinkAck)(nil),               // 41: holdfast.v1.SinkAck
-	(*FlushAck)(nil),              // 42: holdfast.v1.FlushAck
-	(*Barrier)(nil),               // 43: holdfast.v1.Barrier
-	(*BarrierPassed)(nil),         // 44: holdfast.v1.BarrierPassed
-	(*CheckpointReady)(nil),       // 45: holdfast.v1.CheckpointReady
-	(*CheckpointComplete)(nil),    // 46: holdfast.v1.CheckpointComplete
-	(*CheckpointAborted)(nil),     // 47: holdfast.v1.CheckpointAborted
-	(*Revoke)(nil),                // 48: holdfast.v1.Revoke
-	(*Fenced)(nil),                // 49: holdfast.v1.Fenced
-	(*Refused)(nil),               // 50: holdfast.v1.Refused
-	(*JobEnded)(nil),              // 51: holdfast.v1.JobEnded
-	(*GoAway)(nil),                // 52: holdfast.v1.GoAway
-	(*Failed)(nil),                // 53: holdfast.v1.Failed
-	(*EndOfInput)(nil),            // 54: holdfast.v1.EndOfInput
-	(*Finished)(nil),              // 55: holdfast.v1.Finished
-	(*SourceTimes)(nil),           // 56: holdfast.v1.SourceTimes
-	(*SplitTime)(nil),             // 57: holdfast.v1.SplitTime
-	(*Watermark)(nil),             // 58: holdfast.v1.Watermark
-	(*WatermarkPassed)(nil),       // 59: holdfast.v1.WatermarkPassed
-	nil,                           // 60: holdfast.v1.Assign.RestoredWatermarksMsEntry
-	(*Process)(nil),               // 61: holdfast.v1.Process
-	(*Limits)(nil),                // 62: holdfast.v1.Limits
-	(*SeekTarget)(nil),            // 63: holdfast.v1.SeekTarget
-	(*Error)(nil),                 // 64: holdfast.v1.Error
-	(*RecordSample)(nil),          // 65: holdfast.v1.RecordSample
-	(*LogLine)(nil),               // 66: holdfast.v1.LogLine
-	(*OperatorTotals)(nil),        // 67: holdfast.v1.OperatorTotals
-	(*FunctionTime)(nil),          // 68: holdfast.v1.FunctionTime
-	(*Metric)(nil),                // 69: holdfast.v1.Metric
-	(*KeyType)(nil),               // 70: holdfast.v1.KeyType
-	(*Reading)(nil),               // 71: holdfast.v1.Reading
-	(Partitioning)(0),             // 72: holdfast.v1.Partitioning
-	(CheckpointKind)(0),           // 73: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),              // 74: holdfast.v1.BarrierThen
-	(*Position)(nil),              // 75: holdfast.v1.Position
-	(JobStatus)(0),                // 76: holdfast.v1.JobStatus
+	(*ListedKeys)(nil),            // 31: holdfast.v1.ListedKeys
+	(*Timers)(nil),                // 32: holdfast.v1.Timers
+	(*Flush)(nil),                 // 33: holdfast.v1.Flush
+	(*FlushSection)(nil),          // 34: holdfast.v1.FlushSection
+	(*SinkOutput)(nil),            // 35: holdfast.v1.SinkOutput
+	(*Input)(nil),                 // 36: holdfast.v1.Input
+	(*InputProcessed)(nil),        // 37: holdfast.v1.InputProcessed
+	(*OutputBatch)(nil),           // 38: holdfast.v1.OutputBatch
+	(*Origin)(nil),                // 39: holdfast.v1.Origin
+	(*OutputHeaders)(nil),         // 40: holdfast.v1.OutputHeaders
+	(*OutputHeader)(nil),          // 41: holdfast.v1.OutputHeader
+	(*SinkAck)(nil),               // 42: holdfast.v1.SinkAck
+	(*FlushAck)(nil),              // 43: holdfast.v1.FlushAck
+	(*Barrier)(nil),               // 44: holdfast.v1.Barrier
+	(*BarrierPassed)(nil),         // 45: holdfast.v1.BarrierPassed
+	(*CheckpointReady)(nil),       // 46: holdfast.v1.CheckpointReady
+	(*CheckpointComplete)(nil),    // 47: holdfast.v1.CheckpointComplete
+	(*CheckpointAborted)(nil),     // 48: holdfast.v1.CheckpointAborted
+	(*Revoke)(nil),                // 49: holdfast.v1.Revoke
+	(*Fenced)(nil),                // 50: holdfast.v1.Fenced
+	(*Refused)(nil),               // 51: holdfast.v1.Refused
+	(*JobEnded)(nil),              // 52: holdfast.v1.JobEnded
+	(*GoAway)(nil),                // 53: holdfast.v1.GoAway
+	(*Failed)(nil),                // 54: holdfast.v1.Failed
+	(*EndOfInput)(nil),            // 55: holdfast.v1.EndOfInput
+	(*Finished)(nil),              // 56: holdfast.v1.Finished
+	(*SourceTimes)(nil),           // 57: holdfast.v1.SourceTimes
+	(*SplitTime)(nil),             // 58: holdfast.v1.SplitTime
+	(*Watermark)(nil),             // 59: holdfast.v1.Watermark
+	(*WatermarkPassed)(nil),       // 60: holdfast.v1.WatermarkPassed
+	nil,                           // 61: holdfast.v1.Assign.RestoredWatermarksMsEntry
+	(*Process)(nil),               // 62: holdfast.v1.Process
+	(*Limits)(nil),                // 63: holdfast.v1.Limits
+	(*SeekTarget)(nil),            // 64: holdfast.v1.SeekTarget
+	(*Error)(nil),                 // 65: holdfast.v1.Error
+	(*RecordSample)(nil),          // 66: holdfast.v1.RecordSample
+	(*LogLine)(nil),               // 67: holdfast.v1.LogLine
+	(*OperatorTotals)(nil),        // 68: holdfast.v1.OperatorTotals
+	(*FunctionTime)(nil),          // 69: holdfast.v1.FunctionTime
+	(*Metric)(nil),                // 70: holdfast.v1.Metric
+	(*KeyType)(nil),               // 71: holdfast.v1.KeyType
+	(*Reading)(nil),               // 72: holdfast.v1.Reading
+	(Partitioning)(0),             // 73: holdfast.v1.Partitioning
+	(CheckpointKind)(0),           // 74: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),              // 75: holdfast.v1.BarrierThen
+	(*Position)(nil),              // 76: holdfast.v1.Position
+	(JobStatus)(0),                // 77: holdfast.v1.JobStatus
 }
 var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	4,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
 	8,  // 1: holdfast.v1.OperatorMessage.splits_found:type_name -> holdfast.v1.SplitsFound
 	12, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
 	26, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
-	32, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
-	34, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
-	44, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
-	45, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
-	53, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
-	55, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
-	54, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
-	36, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
-	56, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
-	59, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
+	33, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
+	35, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
+	45, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
+	46, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
+	54, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
+	56, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
+	55, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
+	37, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
+	57, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
+	60, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
 	6,  // 14: holdfast.v1.HostMessage.welcome:type_name -> holdfast.v1.Welcome
 	7,  // 15: holdfast.v1.HostMessage.discover_splits:type_name -> holdfast.v1.DiscoverSplits
 	18, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
@@ -6024,85 +6159,86 @@ var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	11, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
 	17, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
 	29, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
-	42, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
-	43, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
-	46, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
-	47, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
-	48, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
-	49, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
-	50, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
-	51, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
-	52, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
+	43, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
+	44, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
+	47, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
+	48, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
+	49, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
+	50, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
+	51, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
+	52, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
+	53, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
 	21, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
-	41, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
-	35, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
-	58, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
+	42, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
+	36, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
+	59, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
 	13, // 34: holdfast.v1.HostMessage.peek:type_name -> holdfast.v1.Peek
 	5,  // 35: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
-	61, // 36: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
-	62, // 37: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
+	62, // 36: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
+	63, // 37: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
 	10, // 38: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
-	63, // 39: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
+	64, // 39: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
 	10, // 40: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
-	64, // 41: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
+	65, // 41: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
 	9,  // 42: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
 	10, // 43: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
 	15, // 44: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
 	14, // 45: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
-	65, // 46: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
-	66, // 47: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
+	66, // 46: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
+	67, // 47: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
 	16, // 48: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
-	67, // 49: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
-	68, // 50: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
-	69, // 51: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
+	68, // 49: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
+	69, // 50: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
+	70, // 51: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
 	10, // 52: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
 	24, // 53: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
 	23, // 54: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
 	14, // 55: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
 	20, // 56: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
 	20, // 57: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
-	70, // 58: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
+	71, // 58: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
 	19, // 59: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	71, // 60: holdfast.v1.Assign.readings:type_name -> holdfast.v1.Reading
-	60, // 61: holdfast.v1.Assign.restored_watermarks_ms:type_name -> holdfast.v1.Assign.RestoredWatermarksMsEntry
-	72, // 62: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
+	72, // 60: holdfast.v1.Assign.readings:type_name -> holdfast.v1.Reading
+	61, // 61: holdfast.v1.Assign.restored_watermarks_ms:type_name -> holdfast.v1.Assign.RestoredWatermarksMsEntry
+	73, // 62: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
 	22, // 63: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
 	27, // 64: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
 	28, // 65: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
 	30, // 66: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
-	31, // 67: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
-	33, // 68: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	37, // 69: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
-	37, // 70: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
-	39, // 71: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
-	38, // 72: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
-	40, // 73: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
-	73, // 74: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
-	74, // 75: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
-	75, // 76: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
-	22, // 77: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
-	64, // 78: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
-	70, // 79: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
-	67, // 80: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
-	64, // 81: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
-	64, // 82: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
-	64, // 83: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
-	76, // 84: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
-	64, // 85: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
-	64, // 86: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
-	1,  // 87: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
-	64, // 88: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
-	75, // 89: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
-	22, // 90: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
-	67, // 91: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
-	57, // 92: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 93: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 94: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	94, // [94:95] is the sub-list for method output_type
-	93, // [93:94] is the sub-list for method input_type
-	93, // [93:93] is the sub-list for extension type_name
-	93, // [93:93] is the sub-list for extension extendee
-	0,  // [0:93] is the sub-list for field type_name
+	32, // 67: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
+	31, // 68: holdfast.v1.ValueSection.listed:type_name -> holdfast.v1.ListedKeys
+	34, // 69: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	38, // 70: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
+	38, // 71: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
+	40, // 72: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
+	39, // 73: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
+	41, // 74: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
+	74, // 75: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
+	75, // 76: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
+	76, // 77: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
+	22, // 78: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
+	65, // 79: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
+	71, // 80: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
+	68, // 81: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
+	65, // 82: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
+	65, // 83: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
+	65, // 84: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
+	77, // 85: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
+	65, // 86: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
+	65, // 87: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
+	1,  // 88: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
+	65, // 89: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
+	76, // 90: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
+	22, // 91: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
+	68, // 92: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
+	58, // 93: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
+	2,  // 94: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 95: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	95, // [95:96] is the sub-list for method output_type
+	94, // [94:95] is the sub-list for method input_type
+	94, // [94:94] is the sub-list for extension type_name
+	94, // [94:94] is the sub-list for extension extendee
+	0,  // [0:94] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }
@@ -6160,21 +6296,21 @@ func file_holdfast_v1_operator_proto_init() {
 	file_holdfast_v1_operator_proto_msgTypes[17].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[25].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[26].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[29].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[31].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[38].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[42].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[54].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[30].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[32].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[39].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[43].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[55].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[56].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[57].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[58].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_operator_proto_rawDesc), len(file_holdfast_v1_operator_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   59,
+			NumMessages:   60,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

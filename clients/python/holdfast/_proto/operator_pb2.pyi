@@ -334,7 +334,7 @@ class HeartbeatEcho(_message.Message):
     def __init__(self, sequence: _Optional[int] = ...) -> None: ...
 
 class Assign(_message.Message):
-    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows", "reads_in_order", "readings", "withdrawals", "max_state_bytes", "restored_watermarks_ms")
+    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows", "reads_in_order", "readings", "withdrawals", "max_state_bytes", "restored_watermarks_ms", "lanes")
     class RestoredWatermarksMsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -377,6 +377,7 @@ class Assign(_message.Message):
     WITHDRAWALS_FIELD_NUMBER: _ClassVar[int]
     MAX_STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
     RESTORED_WATERMARKS_MS_FIELD_NUMBER: _ClassVar[int]
+    LANES_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     attempt: int
     operator_uid: str
@@ -412,7 +413,8 @@ class Assign(_message.Message):
     withdrawals: bool
     max_state_bytes: int
     restored_watermarks_ms: _containers.ScalarMap[str, int]
-    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ..., restored_watermarks_ms: _Optional[_Mapping[str, int]] = ...) -> None: ...
+    lanes: bool
+    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ..., restored_watermarks_ms: _Optional[_Mapping[str, int]] = ..., lanes: _Optional[bool] = ...) -> None: ...
 
 class ClosedWindows(_message.Message):
     __slots__ = ("operator_uid", "through_ms", "ended_through_ms", "unstamped_through_ms", "jumped_to_ms")
@@ -503,7 +505,7 @@ class Get(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., request_id: _Optional[int] = ..., sections: _Optional[_Iterable[_Union[KeySection, _Mapping]]] = ...) -> None: ...
 
 class KeySection(_message.Message):
-    __slots__ = ("state_id", "key_group", "key_lengths", "keys", "part_lengths", "parts", "pages", "due")
+    __slots__ = ("state_id", "key_group", "key_lengths", "keys", "part_lengths", "parts", "pages", "due", "list_from")
     STATE_ID_FIELD_NUMBER: _ClassVar[int]
     KEY_GROUP_FIELD_NUMBER: _ClassVar[int]
     KEY_LENGTHS_FIELD_NUMBER: _ClassVar[int]
@@ -512,6 +514,7 @@ class KeySection(_message.Message):
     PARTS_FIELD_NUMBER: _ClassVar[int]
     PAGES_FIELD_NUMBER: _ClassVar[int]
     DUE_FIELD_NUMBER: _ClassVar[int]
+    LIST_FROM_FIELD_NUMBER: _ClassVar[int]
     state_id: int
     key_group: int
     key_lengths: _containers.RepeatedScalarFieldContainer[int]
@@ -520,7 +523,8 @@ class KeySection(_message.Message):
     parts: bytes
     pages: bool
     due: DueTimers
-    def __init__(self, state_id: _Optional[int] = ..., key_group: _Optional[int] = ..., key_lengths: _Optional[_Iterable[int]] = ..., keys: _Optional[bytes] = ..., part_lengths: _Optional[_Iterable[int]] = ..., parts: _Optional[bytes] = ..., pages: _Optional[bool] = ..., due: _Optional[_Union[DueTimers, _Mapping]] = ...) -> None: ...
+    list_from: bytes
+    def __init__(self, state_id: _Optional[int] = ..., key_group: _Optional[int] = ..., key_lengths: _Optional[_Iterable[int]] = ..., keys: _Optional[bytes] = ..., part_lengths: _Optional[_Iterable[int]] = ..., parts: _Optional[bytes] = ..., pages: _Optional[bool] = ..., due: _Optional[_Union[DueTimers, _Mapping]] = ..., list_from: _Optional[bytes] = ...) -> None: ...
 
 class DueTimers(_message.Message):
     __slots__ = ("until_ms", "after", "limit")
@@ -547,20 +551,36 @@ class Values(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., request_id: _Optional[int] = ..., sections: _Optional[_Iterable[_Union[ValueSection, _Mapping]]] = ..., last: _Optional[bool] = ..., time_ms: _Optional[int] = ...) -> None: ...
 
 class ValueSection(_message.Message):
-    __slots__ = ("state_id", "found", "value_lengths", "values", "section", "timers")
+    __slots__ = ("state_id", "found", "value_lengths", "values", "section", "timers", "listed")
     STATE_ID_FIELD_NUMBER: _ClassVar[int]
     FOUND_FIELD_NUMBER: _ClassVar[int]
     VALUE_LENGTHS_FIELD_NUMBER: _ClassVar[int]
     VALUES_FIELD_NUMBER: _ClassVar[int]
     SECTION_FIELD_NUMBER: _ClassVar[int]
     TIMERS_FIELD_NUMBER: _ClassVar[int]
+    LISTED_FIELD_NUMBER: _ClassVar[int]
     state_id: int
     found: bytes
     value_lengths: _containers.RepeatedScalarFieldContainer[int]
     values: bytes
     section: int
     timers: Timers
-    def __init__(self, state_id: _Optional[int] = ..., found: _Optional[bytes] = ..., value_lengths: _Optional[_Iterable[int]] = ..., values: _Optional[bytes] = ..., section: _Optional[int] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ...) -> None: ...
+    listed: ListedKeys
+    def __init__(self, state_id: _Optional[int] = ..., found: _Optional[bytes] = ..., value_lengths: _Optional[_Iterable[int]] = ..., values: _Optional[bytes] = ..., section: _Optional[int] = ..., timers: _Optional[_Union[Timers, _Mapping]] = ..., listed: _Optional[_Union[ListedKeys, _Mapping]] = ...) -> None: ...
+
+class ListedKeys(_message.Message):
+    __slots__ = ("lengths", "keys", "key_groups", "next", "value_bytes")
+    LENGTHS_FIELD_NUMBER: _ClassVar[int]
+    KEYS_FIELD_NUMBER: _ClassVar[int]
+    KEY_GROUPS_FIELD_NUMBER: _ClassVar[int]
+    NEXT_FIELD_NUMBER: _ClassVar[int]
+    VALUE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    lengths: _containers.RepeatedScalarFieldContainer[int]
+    keys: bytes
+    key_groups: _containers.RepeatedScalarFieldContainer[int]
+    next: bytes
+    value_bytes: int
+    def __init__(self, lengths: _Optional[_Iterable[int]] = ..., keys: _Optional[bytes] = ..., key_groups: _Optional[_Iterable[int]] = ..., next: _Optional[bytes] = ..., value_bytes: _Optional[int] = ...) -> None: ...
 
 class Timers(_message.Message):
     __slots__ = ("lengths", "timers", "key_groups", "next_ms")
@@ -865,18 +885,20 @@ class Finished(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class SourceTimes(_message.Message):
-    __slots__ = ("fencing_token", "splits", "last", "time_at_end_ms", "splits_added")
+    __slots__ = ("fencing_token", "splits", "last", "time_at_end_ms", "splits_added", "min_timestamp_ms")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     LAST_FIELD_NUMBER: _ClassVar[int]
     TIME_AT_END_MS_FIELD_NUMBER: _ClassVar[int]
     SPLITS_ADDED_FIELD_NUMBER: _ClassVar[int]
+    MIN_TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     splits: _containers.RepeatedCompositeFieldContainer[SplitTime]
     last: bool
     time_at_end_ms: int
     splits_added: bool
-    def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., splits_added: _Optional[bool] = ...) -> None: ...
+    min_timestamp_ms: int
+    def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., splits_added: _Optional[bool] = ..., min_timestamp_ms: _Optional[int] = ...) -> None: ...
 
 class SplitTime(_message.Message):
     __slots__ = ("split", "max_timestamp_ms", "at_end", "data_timestamp_ms", "unordered", "vacant")
