@@ -2483,7 +2483,9 @@ type Assign struct {
 	Targets []*AssignTarget        `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
 	TimeMs  int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
 	// The edition of defaults for the job's sources and sinks that name none. From cluster version 12 on.
-	Defaults      string `protobuf:"bytes,4,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	Defaults string `protobuf:"bytes,4,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	// The edition of the job itself, if it names none. With this field, `targets` is empty. From cluster version 13 on.
+	JobDefaults   string `protobuf:"bytes,5,opt,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2542,6 +2544,13 @@ func (x *Assign) GetTimeMs() int64 {
 func (x *Assign) GetDefaults() string {
 	if x != nil {
 		return x.Defaults
+	}
+	return ""
+}
+
+func (x *Assign) GetJobDefaults() string {
+	if x != nil {
+		return x.JobDefaults
 	}
 	return ""
 }
@@ -5253,12 +5262,13 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"stateBytes\x12\x14\n" +
 	"\x05parts\x18\b \x01(\rR\x05parts\x12,\n" +
 	"\x12base_checkpoint_id\x18\t \x01(\x04R\x10baseCheckpointId\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x92\x01\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xb5\x01\n" +
 	"\x06Assign\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12<\n" +
 	"\atargets\x18\x02 \x03(\v2\".holdfast.internal.v1.AssignTargetR\atargets\x12\x17\n" +
 	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\x12\x1a\n" +
-	"\bdefaults\x18\x04 \x01(\tR\bdefaults\"\xee\x01\n" +
+	"\bdefaults\x18\x04 \x01(\tR\bdefaults\x12!\n" +
+	"\fjob_defaults\x18\x05 \x01(\tR\vjobDefaults\"\xee\x01\n" +
 	"\fAssignTarget\x12\x1d\n" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12%\n" +

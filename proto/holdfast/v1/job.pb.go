@@ -1390,7 +1390,10 @@ type JobSpec struct {
 	StrictTime bool `protobuf:"varint,7,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
 	// How long a silent split holds back data time while other splits deliver records. 0 means 5 minutes. Clusters before
 	// version 8 omit this field.
-	MaxIdleLagMs  uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
+	MaxIdleLagMs uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
+	// The release whose behaviour the job has: 0.3.0 or 0.4.0 (docs/upgrades.md). If the program names none, the cluster chooses.
+	// Clusters before version 13 drop it.
+	Defaults      string `protobuf:"bytes,9,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1479,6 +1482,13 @@ func (x *JobSpec) GetMaxIdleLagMs() uint64 {
 		return x.MaxIdleLagMs
 	}
 	return 0
+}
+
+func (x *JobSpec) GetDefaults() string {
+	if x != nil {
+		return x.Defaults
+	}
+	return ""
 }
 
 // Operator is one node of the job graph.
@@ -4191,8 +4201,10 @@ type SubmitRequest struct {
 	// CheckpointConfig.incremental. A release that the job already knows keeps its setting. Any other release is
 	// incremental if its state is on hosts and it has a checkpoint directory.
 	DefaultIncremental bool `protobuf:"varint,40,opt,name=default_incremental,json=defaultIncremental,proto3" json:"default_incremental,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Set if the client behaves as the release that SubmitResponse.spec names in `defaults`.
+	TakesDefaults bool `protobuf:"varint,41,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubmitRequest) Reset() {
@@ -4298,6 +4310,13 @@ func (x *SubmitRequest) GetOwnParallelism() []string {
 func (x *SubmitRequest) GetDefaultIncremental() bool {
 	if x != nil {
 		return x.DefaultIncremental
+	}
+	return false
+}
+
+func (x *SubmitRequest) GetTakesDefaults() bool {
+	if x != nil {
+		return x.TakesDefaults
 	}
 	return false
 }
@@ -11042,7 +11061,7 @@ var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/probe.proto\x1a\x17holdfast/v1/quota.proto\"\xb2\x03\n" +
+	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/probe.proto\x1a\x17holdfast/v1/quota.proto\"\xce\x03\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\toperators\x18\x02 \x03(\v2\x15.holdfast.v1.OperatorR\toperators\x12=\n" +
@@ -11054,7 +11073,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x06 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\x12\x1f\n" +
 	"\vstrict_time\x18\a \x01(\bR\n" +
 	"strictTime\x12%\n" +
-	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\"\xb0\a\n" +
+	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\x12\x1a\n" +
+	"\bdefaults\x18\t \x01(\tR\bdefaults\"\xb0\a\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -11318,7 +11338,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aoptions\x18\x03 \x03(\v2&.holdfast.v1.StateBackend.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbe\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe5\x03\n" +
 	"\rSubmitRequest\x12(\n" +
 	"\x04spec\x18\x01 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x122\n" +
@@ -11330,7 +11350,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0edropped_states\x18\b \x03(\tR\rdroppedStates\x12\x1b\n" +
 	"\tstands_by\x18\t \x01(\bR\bstandsBy\x12'\n" +
 	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\x12/\n" +
-	"\x13default_incremental\x18( \x01(\bR\x12defaultIncremental\"\x82\x02\n" +
+	"\x13default_incremental\x18( \x01(\bR\x12defaultIncremental\x12%\n" +
+	"\x0etakes_defaults\x18) \x01(\bR\rtakesDefaults\"\x82\x02\n" +
 	"\vRestoreFrom\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x127\n" +
 	"\x18allow_non_restored_state\x18\x02 \x01(\bR\x15allowNonRestoredState\x125\n" +

@@ -96,7 +96,9 @@ type CheckpointMetadata struct {
 	// One encoded InFlight for each subtask that has in-flight records, ordered by operator and then by subtask index.
 	InFlight []*Content `protobuf:"bytes,11,rep,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The job's readings up to this checkpoint.
-	Readings      []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
+	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
+	// As in JobSpec. Releases up to 0.4.0 wrote none.
+	Defaults      string `protobuf:"bytes,141,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -213,6 +215,13 @@ func (x *CheckpointMetadata) GetReadings() []*Reading {
 		return x.Readings
 	}
 	return nil
+}
+
+func (x *CheckpointMetadata) GetDefaults() string {
+	if x != nil {
+		return x.Defaults
+	}
+	return ""
 }
 
 // InFlight holds the records that were in flight to one subtask at a checkpoint. The state does not include their
@@ -1611,7 +1620,7 @@ var File_holdfast_v1_metadata_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\n" +
-	"\x1aholdfast/v1/metadata.proto\x12\vholdfast.v1\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/operator.proto\"\xf5\x03\n" +
+	"\x1aholdfast/v1/metadata.proto\x12\vholdfast.v1\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/operator.proto\"\x92\x04\n" +
 	"\x12CheckpointMetadata\x12)\n" +
 	"\x10holdfast_version\x18\x01 \x01(\tR\x0fholdfastVersion\x12\x15\n" +
 	"\x06job_id\x18\x02 \x01(\tR\x05jobId\x12\x19\n" +
@@ -1626,7 +1635,8 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"cluster_id\x18\n" +
 	" \x01(\tR\tclusterId\x121\n" +
 	"\tin_flight\x18\v \x03(\v2\x14.holdfast.v1.ContentR\binFlight\x121\n" +
-	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\"\x89\x01\n" +
+	"\breadings\x18\x8c\x01 \x03(\v2\x14.holdfast.v1.ReadingR\breadings\x12\x1b\n" +
+	"\bdefaults\x18\x8d\x01 \x01(\tR\bdefaults\"\x89\x01\n" +
 	"\bInFlight\x12#\n" +
 	"\rsubtask_index\x18\x01 \x01(\rR\fsubtaskIndex\x12 \n" +
 	"\vparallelism\x18\x02 \x01(\rR\vparallelism\x126\n" +

@@ -299,7 +299,7 @@ BARRIER_THEN_SUSPEND: BarrierThen
 BARRIER_THEN_DRAIN: BarrierThen
 
 class JobSpec(_message.Message):
-    __slots__ = ("name", "operators", "checkpoint", "restart_strategy", "state_backend", "record_error_action", "strict_time", "max_idle_lag_ms")
+    __slots__ = ("name", "operators", "checkpoint", "restart_strategy", "state_backend", "record_error_action", "strict_time", "max_idle_lag_ms", "defaults")
     NAME_FIELD_NUMBER: _ClassVar[int]
     OPERATORS_FIELD_NUMBER: _ClassVar[int]
     CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
@@ -308,6 +308,7 @@ class JobSpec(_message.Message):
     RECORD_ERROR_ACTION_FIELD_NUMBER: _ClassVar[int]
     STRICT_TIME_FIELD_NUMBER: _ClassVar[int]
     MAX_IDLE_LAG_MS_FIELD_NUMBER: _ClassVar[int]
+    DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     name: str
     operators: _containers.RepeatedCompositeFieldContainer[Operator]
     checkpoint: CheckpointConfig
@@ -316,7 +317,8 @@ class JobSpec(_message.Message):
     record_error_action: RecordErrorAction
     strict_time: bool
     max_idle_lag_ms: int
-    def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ...) -> None: ...
+    defaults: str
+    def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ..., defaults: _Optional[str] = ...) -> None: ...
 
 class Operator(_message.Message):
     __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas", "hold", "sql")
@@ -828,7 +830,7 @@ class StateBackend(_message.Message):
     def __init__(self, name: _Optional[str] = ..., memory_max_size: _Optional[int] = ..., options: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class SubmitRequest(_message.Message):
-    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental")
+    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental", "takes_defaults")
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBMISSION_ID_FIELD_NUMBER: _ClassVar[int]
     RESTORE_FIELD_NUMBER: _ClassVar[int]
@@ -840,6 +842,7 @@ class SubmitRequest(_message.Message):
     STANDS_BY_FIELD_NUMBER: _ClassVar[int]
     OWN_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_INCREMENTAL_FIELD_NUMBER: _ClassVar[int]
+    TAKES_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     spec: JobSpec
     submission_id: str
     restore: RestoreFrom
@@ -851,7 +854,8 @@ class SubmitRequest(_message.Message):
     stands_by: bool
     own_parallelism: _containers.RepeatedScalarFieldContainer[str]
     default_incremental: bool
-    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ...) -> None: ...
+    takes_defaults: bool
+    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ...) -> None: ...
 
 class RestoreFrom(_message.Message):
     __slots__ = ("path", "allow_non_restored_state", "claim_mode", "output_mode", "job", "checkpoint_id")

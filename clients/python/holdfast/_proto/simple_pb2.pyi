@@ -262,7 +262,7 @@ class End(_message.Message):
     def __init__(self, exit_status: _Optional[int] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., job_status: _Optional[str] = ...) -> None: ...
 
 class Plan(_message.Message):
-    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports", "withdrawals", "holds")
+    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports", "withdrawals", "holds", "takes_defaults")
     class SettingsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -295,6 +295,7 @@ class Plan(_message.Message):
     REPORTS_FIELD_NUMBER: _ClassVar[int]
     WITHDRAWALS_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
+    TAKES_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     steps: _containers.RepeatedCompositeFieldContainer[Step]
     settings: _containers.ScalarMap[str, str]
@@ -313,7 +314,8 @@ class Plan(_message.Message):
     reports: bool
     withdrawals: bool
     holds: bool
-    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ..., withdrawals: _Optional[bool] = ..., holds: _Optional[bool] = ...) -> None: ...
+    takes_defaults: bool
+    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ..., withdrawals: _Optional[bool] = ..., holds: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ...) -> None: ...
 
 class SubmittedJob(_message.Message):
     __slots__ = ("job_id", "slots")
@@ -856,7 +858,7 @@ class Found(_message.Message):
     def __init__(self, instance: _Optional[int] = ..., value: _Optional[bytes] = ..., whole: _Optional[bool] = ..., error: _Optional[str] = ...) -> None: ...
 
 class Open(_message.Message):
-    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain", "source_values", "prefixes")
+    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain", "source_values", "prefixes", "defaults")
     class CustomParallelismEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -875,6 +877,7 @@ class Open(_message.Message):
     CHAIN_FIELD_NUMBER: _ClassVar[int]
     SOURCE_VALUES_FIELD_NUMBER: _ClassVar[int]
     PREFIXES_FIELD_NUMBER: _ClassVar[int]
+    DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     subtask_index: int
     parallelism: int
@@ -886,7 +889,8 @@ class Open(_message.Message):
     chain: int
     source_values: bool
     prefixes: bool
-    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ..., source_values: _Optional[bool] = ..., prefixes: _Optional[bool] = ...) -> None: ...
+    defaults: str
+    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ..., source_values: _Optional[bool] = ..., prefixes: _Optional[bool] = ..., defaults: _Optional[str] = ...) -> None: ...
 
 class Answer(_message.Message):
     __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled", "samples", "postponed", "next")

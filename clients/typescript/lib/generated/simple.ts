@@ -178,6 +178,7 @@ export interface Plan {
   reports: boolean;
   withdrawals: boolean;
   holds: boolean;
+  takesDefaults: boolean;
 }
 
 export interface Plan_SettingsEntry {
@@ -512,6 +513,7 @@ export interface Open {
   chain: bigint;
   sourceValues: boolean;
   prefixes: boolean;
+  defaults: string;
 }
 
 export interface Open_CustomParallelismEntry {
@@ -1720,6 +1722,7 @@ function createBasePlan(): Plan {
     reports: false,
     withdrawals: false,
     holds: false,
+    takesDefaults: false,
   };
 }
 
@@ -1778,6 +1781,9 @@ export const Plan: MessageFns<Plan> = {
     }
     if (message.holds !== false) {
       writer.uint32(168).bool(message.holds);
+    }
+    if (message.takesDefaults !== false) {
+      writer.uint32(176).bool(message.takesDefaults);
     }
     return writer;
   },
@@ -1945,6 +1951,14 @@ export const Plan: MessageFns<Plan> = {
             message.holds = reader.bool();
             continue;
           }
+          case 22: {
+            if (tag !== 176) {
+              break;
+            }
+
+            message.takesDefaults = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2002,6 +2016,7 @@ export const Plan: MessageFns<Plan> = {
     message.reports = object.reports ?? false;
     message.withdrawals = object.withdrawals ?? false;
     message.holds = object.holds ?? false;
+    message.takesDefaults = object.takesDefaults ?? false;
     return message;
   },
 };
@@ -6661,6 +6676,7 @@ function createBaseOpen(): Open {
     chain: 0n,
     sourceValues: false,
     prefixes: false,
+    defaults: "",
   };
 }
 
@@ -6708,6 +6724,9 @@ export const Open: MessageFns<Open> = {
     }
     if (message.prefixes !== false) {
       writer.uint32(88).bool(message.prefixes);
+    }
+    if (message.defaults !== "") {
+      writer.uint32(98).string(message.defaults);
     }
     return writer;
   },
@@ -6826,6 +6845,14 @@ export const Open: MessageFns<Open> = {
             message.prefixes = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 98) {
+              break;
+            }
+
+            message.defaults = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6860,6 +6887,7 @@ export const Open: MessageFns<Open> = {
     message.chain = (object.chain !== undefined && object.chain !== null) ? BigInt(object.chain) : 0n;
     message.sourceValues = object.sourceValues ?? false;
     message.prefixes = object.prefixes ?? false;
+    message.defaults = object.defaults ?? "";
     return message;
   },
 };

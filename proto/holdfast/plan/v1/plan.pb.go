@@ -237,6 +237,59 @@ func (Ranking) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{2}
 }
 
+// TopLayout says how a top stores its rows.
+type TopLayout int32
+
+const (
+	// In a plan of release 0.4.0: SHORT if that is possible and the limit is at most 32, and otherwise SORTED.
+	TopLayout_TOP_LAYOUT_UNSPECIFIED TopLayout = 0
+	// An entry for each row.
+	TopLayout_TOP_LAYOUT_SORTED TopLayout = 1
+	// One value for the result of each partition. The operator must be packed, append, and have row numbers, a limit, no offset and no expiry.
+	TopLayout_TOP_LAYOUT_SHORT TopLayout = 2
+)
+
+// Enum value maps for TopLayout.
+var (
+	TopLayout_name = map[int32]string{
+		0: "TOP_LAYOUT_UNSPECIFIED",
+		1: "TOP_LAYOUT_SORTED",
+		2: "TOP_LAYOUT_SHORT",
+	}
+	TopLayout_value = map[string]int32{
+		"TOP_LAYOUT_UNSPECIFIED": 0,
+		"TOP_LAYOUT_SORTED":      1,
+		"TOP_LAYOUT_SHORT":       2,
+	}
+)
+
+func (x TopLayout) Enum() *TopLayout {
+	p := new(TopLayout)
+	*p = x
+	return p
+}
+
+func (x TopLayout) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (TopLayout) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_plan_v1_plan_proto_enumTypes[3].Descriptor()
+}
+
+func (TopLayout) Type() protoreflect.EnumType {
+	return &file_holdfast_plan_v1_plan_proto_enumTypes[3]
+}
+
+func (x TopLayout) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use TopLayout.Descriptor instead.
+func (TopLayout) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{3}
+}
+
 type WindowFunction int32
 
 const (
@@ -297,11 +350,11 @@ func (x WindowFunction) String() string {
 }
 
 func (WindowFunction) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_plan_v1_plan_proto_enumTypes[3].Descriptor()
+	return file_holdfast_plan_v1_plan_proto_enumTypes[4].Descriptor()
 }
 
 func (WindowFunction) Type() protoreflect.EnumType {
-	return &file_holdfast_plan_v1_plan_proto_enumTypes[3]
+	return &file_holdfast_plan_v1_plan_proto_enumTypes[4]
 }
 
 func (x WindowFunction) Number() protoreflect.EnumNumber {
@@ -310,7 +363,7 @@ func (x WindowFunction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WindowFunction.Descriptor instead.
 func (WindowFunction) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{4}
 }
 
 // Plan is the graph of a job.
@@ -2071,7 +2124,8 @@ type Top struct {
 	// If set, each row gets its rank as a last column of the type bigint.
 	EmitsRank bool `protobuf:"varint,6,opt,name=emits_rank,json=emitsRank,proto3" json:"emits_rank,omitempty"`
 	// Set if the top keeps the first row by event time. Its horizon makes that row final, and ends no partition.
-	Deduplicates  bool `protobuf:"varint,25,opt,name=deduplicates,proto3" json:"deduplicates,omitempty"`
+	Deduplicates  bool      `protobuf:"varint,25,opt,name=deduplicates,proto3" json:"deduplicates,omitempty"`
+	Layout        TopLayout `protobuf:"varint,26,opt,name=layout,proto3,enum=holdfast.plan.v1.TopLayout" json:"layout,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2153,6 +2207,13 @@ func (x *Top) GetDeduplicates() bool {
 		return x.Deduplicates
 	}
 	return false
+}
+
+func (x *Top) GetLayout() TopLayout {
+	if x != nil {
+		return x.Layout
+	}
+	return TopLayout_TOP_LAYOUT_UNSPECIFIED
 }
 
 // Window emits each row, followed by the result of each call. Without a partition it must be single.
@@ -3193,7 +3254,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"descending\x18\x03 \x01(\bR\n" +
 	"descending\x12\x1f\n" +
 	"\vnulls_first\x18\x04 \x01(\bR\n" +
-	"nullsFirst\"\xa4\x02\n" +
+	"nullsFirst\"\xd9\x02\n" +
 	"\x03Top\x127\n" +
 	"\tpartition\x18\x01 \x03(\v2\x19.holdfast.plan.v1.SortKeyR\tpartition\x12/\n" +
 	"\x05order\x18\x02 \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order\x123\n" +
@@ -3202,7 +3263,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x05limit\x18\x05 \x01(\x04H\x00R\x05limit\x88\x01\x01\x12\x1d\n" +
 	"\n" +
 	"emits_rank\x18\x06 \x01(\bR\temitsRank\x12\"\n" +
-	"\fdeduplicates\x18\x19 \x01(\bR\fdeduplicatesB\b\n" +
+	"\fdeduplicates\x18\x19 \x01(\bR\fdeduplicates\x123\n" +
+	"\x06layout\x18\x1a \x01(\x0e2\x1b.holdfast.plan.v1.TopLayoutR\x06layoutB\b\n" +
 	"\x06_limit\"\xc0\x01\n" +
 	"\x06Window\x127\n" +
 	"\tpartition\x18\x01 \x03(\v2\x19.holdfast.plan.v1.SortKeyR\tpartition\x12/\n" +
@@ -3303,7 +3365,11 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x13RANKING_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RANKING_ROW_NUMBER\x10\x01\x12\x10\n" +
 	"\fRANKING_RANK\x10\x02\x12\x16\n" +
-	"\x12RANKING_DENSE_RANK\x10\x03*\xfa\x02\n" +
+	"\x12RANKING_DENSE_RANK\x10\x03*T\n" +
+	"\tTopLayout\x12\x1a\n" +
+	"\x16TOP_LAYOUT_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11TOP_LAYOUT_SORTED\x10\x01\x12\x14\n" +
+	"\x10TOP_LAYOUT_SHORT\x10\x02*\xfa\x02\n" +
 	"\x0eWindowFunction\x12\x1f\n" +
 	"\x1bWINDOW_FUNCTION_UNSPECIFIED\x10\x00\x12\x1e\n" +
 	"\x1aWINDOW_FUNCTION_ROW_NUMBER\x10\x01\x12\x18\n" +
@@ -3331,135 +3397,137 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 	return file_holdfast_plan_v1_plan_proto_rawDescData
 }
 
-var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
+var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
 var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),               // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
 	(Ranking)(0),            // 2: holdfast.plan.v1.Ranking
-	(WindowFunction)(0),     // 3: holdfast.plan.v1.WindowFunction
-	(*Plan)(nil),            // 4: holdfast.plan.v1.Plan
-	(*Session)(nil),         // 5: holdfast.plan.v1.Session
-	(*Collation)(nil),       // 6: holdfast.plan.v1.Collation
-	(*Type)(nil),            // 7: holdfast.plan.v1.Type
-	(*Expr)(nil),            // 8: holdfast.plan.v1.Expr
-	(*Call)(nil),            // 9: holdfast.plan.v1.Call
-	(*Column)(nil),          // 10: holdfast.plan.v1.Column
-	(*Operator)(nil),        // 11: holdfast.plan.v1.Operator
-	(*Input)(nil),           // 12: holdfast.plan.v1.Input
-	(*Step)(nil),            // 13: holdfast.plan.v1.Step
-	(*Row)(nil),             // 14: holdfast.plan.v1.Row
-	(*Connector)(nil),       // 15: holdfast.plan.v1.Connector
-	(*Source)(nil),          // 16: holdfast.plan.v1.Source
-	(*Relation)(nil),        // 17: holdfast.plan.v1.Relation
-	(*Table)(nil),           // 18: holdfast.plan.v1.Table
-	(*Join)(nil),            // 19: holdfast.plan.v1.Join
-	(*JoinSide)(nil),        // 20: holdfast.plan.v1.JoinSide
-	(*Lookup)(nil),          // 21: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),       // 22: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),   // 23: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),         // 24: holdfast.plan.v1.SortKey
-	(*Top)(nil),             // 25: holdfast.plan.v1.Top
-	(*Window)(nil),          // 26: holdfast.plan.v1.Window
-	(*WindowCall)(nil),      // 27: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),           // 28: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),      // 29: holdfast.plan.v1.FrameBound
-	(*EventTime)(nil),       // 30: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),          // 31: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),         // 32: holdfast.plan.v1.Horizon
-	(*Hop)(nil),             // 33: holdfast.plan.v1.Hop
-	(*Sessions)(nil),        // 34: holdfast.plan.v1.Sessions
-	(*Clock)(nil),           // 35: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil), // 36: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),            // 37: holdfast.plan.v1.Gate
-	(*Result)(nil),          // 38: holdfast.plan.v1.Result
-	nil,                     // 39: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 40: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 41: holdfast.plan.v1.Relation.GeneratedEntry
+	(TopLayout)(0),          // 3: holdfast.plan.v1.TopLayout
+	(WindowFunction)(0),     // 4: holdfast.plan.v1.WindowFunction
+	(*Plan)(nil),            // 5: holdfast.plan.v1.Plan
+	(*Session)(nil),         // 6: holdfast.plan.v1.Session
+	(*Collation)(nil),       // 7: holdfast.plan.v1.Collation
+	(*Type)(nil),            // 8: holdfast.plan.v1.Type
+	(*Expr)(nil),            // 9: holdfast.plan.v1.Expr
+	(*Call)(nil),            // 10: holdfast.plan.v1.Call
+	(*Column)(nil),          // 11: holdfast.plan.v1.Column
+	(*Operator)(nil),        // 12: holdfast.plan.v1.Operator
+	(*Input)(nil),           // 13: holdfast.plan.v1.Input
+	(*Step)(nil),            // 14: holdfast.plan.v1.Step
+	(*Row)(nil),             // 15: holdfast.plan.v1.Row
+	(*Connector)(nil),       // 16: holdfast.plan.v1.Connector
+	(*Source)(nil),          // 17: holdfast.plan.v1.Source
+	(*Relation)(nil),        // 18: holdfast.plan.v1.Relation
+	(*Table)(nil),           // 19: holdfast.plan.v1.Table
+	(*Join)(nil),            // 20: holdfast.plan.v1.Join
+	(*JoinSide)(nil),        // 21: holdfast.plan.v1.JoinSide
+	(*Lookup)(nil),          // 22: holdfast.plan.v1.Lookup
+	(*Aggregate)(nil),       // 23: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),   // 24: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),         // 25: holdfast.plan.v1.SortKey
+	(*Top)(nil),             // 26: holdfast.plan.v1.Top
+	(*Window)(nil),          // 27: holdfast.plan.v1.Window
+	(*WindowCall)(nil),      // 28: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),           // 29: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),      // 30: holdfast.plan.v1.FrameBound
+	(*EventTime)(nil),       // 31: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),          // 32: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),         // 33: holdfast.plan.v1.Horizon
+	(*Hop)(nil),             // 34: holdfast.plan.v1.Hop
+	(*Sessions)(nil),        // 35: holdfast.plan.v1.Sessions
+	(*Clock)(nil),           // 36: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil), // 37: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),            // 38: holdfast.plan.v1.Gate
+	(*Result)(nil),          // 39: holdfast.plan.v1.Result
+	nil,                     // 40: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                     // 41: holdfast.plan.v1.Source.ViewsEntry
+	nil,                     // 42: holdfast.plan.v1.Relation.GeneratedEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
-	11, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
-	5,  // 1: holdfast.plan.v1.Plan.session:type_name -> holdfast.plan.v1.Session
-	6,  // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
+	12, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
+	6,  // 1: holdfast.plan.v1.Plan.session:type_name -> holdfast.plan.v1.Session
+	7,  // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
 	0,  // 3: holdfast.plan.v1.Type.kind:type_name -> holdfast.plan.v1.Kind
-	6,  // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
-	7,  // 5: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
-	9,  // 6: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
-	8,  // 7: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
-	7,  // 8: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
-	12, // 9: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	31, // 10: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
-	16, // 11: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
-	18, // 12: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
-	19, // 13: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	22, // 14: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	25, // 15: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
-	21, // 16: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	37, // 17: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	34, // 18: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	35, // 19: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	26, // 20: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
-	13, // 21: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
-	8,  // 22: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	14, // 23: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
-	8,  // 24: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	33, // 25: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	8,  // 26: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	39, // 27: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	15, // 28: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	7,  // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
+	8,  // 5: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
+	10, // 6: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
+	9,  // 7: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
+	8,  // 8: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
+	13, // 9: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
+	32, // 10: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	17, // 11: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
+	19, // 12: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
+	20, // 13: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
+	23, // 14: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	26, // 15: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	22, // 16: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
+	38, // 17: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	35, // 18: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	36, // 19: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	27, // 20: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	14, // 21: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
+	9,  // 22: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
+	15, // 23: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	9,  // 24: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
+	34, // 25: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	9,  // 26: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	40, // 27: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	16, // 28: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
 	1,  // 29: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	17, // 30: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	40, // 31: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	30, // 32: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	10, // 33: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	14, // 34: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	41, // 35: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	20, // 36: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	20, // 37: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	8,  // 38: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	8,  // 39: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	19, // 40: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	7,  // 41: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	23, // 42: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	7,  // 43: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	7,  // 44: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	24, // 45: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	7,  // 46: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	24, // 47: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	24, // 48: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	18, // 30: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	41, // 31: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	31, // 32: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	11, // 33: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	15, // 34: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	42, // 35: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	21, // 36: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	21, // 37: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	9,  // 38: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	9,  // 39: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	20, // 40: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	8,  // 41: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	24, // 42: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	8,  // 43: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	8,  // 44: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	25, // 45: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	8,  // 46: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	25, // 47: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	25, // 48: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
 	2,  // 49: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	24, // 50: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	24, // 51: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	27, // 52: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	3,  // 53: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	23, // 54: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	8,  // 55: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	7,  // 56: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	28, // 57: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	29, // 58: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	29, // 59: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	8,  // 60: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	8,  // 61: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	8,  // 62: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	32, // 63: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	8,  // 64: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	8,  // 65: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	8,  // 66: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	22, // 67: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	8,  // 68: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	36, // 69: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	8,  // 70: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	8,  // 71: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	15, // 72: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 73: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	38, // 74: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	10, // 75: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	24, // 76: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	77, // [77:77] is the sub-list for method output_type
-	77, // [77:77] is the sub-list for method input_type
-	77, // [77:77] is the sub-list for extension type_name
-	77, // [77:77] is the sub-list for extension extendee
-	0,  // [0:77] is the sub-list for field type_name
+	3,  // 50: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	25, // 51: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	25, // 52: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	28, // 53: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	4,  // 54: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	24, // 55: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	9,  // 56: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	8,  // 57: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	29, // 58: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	30, // 59: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	30, // 60: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	9,  // 61: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	9,  // 62: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	9,  // 63: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	33, // 64: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	9,  // 65: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	9,  // 66: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	9,  // 67: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	23, // 68: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	9,  // 69: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	37, // 70: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	9,  // 71: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	9,  // 72: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	16, // 73: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 74: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	39, // 75: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	11, // 76: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	25, // 77: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	78, // [78:78] is the sub-list for method output_type
+	78, // [78:78] is the sub-list for method input_type
+	78, // [78:78] is the sub-list for extension type_name
+	78, // [78:78] is the sub-list for extension extendee
+	0,  // [0:78] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -3498,7 +3566,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
-			NumEnums:      4,
+			NumEnums:      5,
 			NumMessages:   38,
 			NumExtensions: 0,
 			NumServices:   0,

@@ -1520,7 +1520,9 @@ type Plan struct {
 	Withdrawals bool `protobuf:"varint,20,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
 	// Keyed functions, asynchronous calls and count windows get each result once, and the time of functions waits after a hold
 	// (S31). It needs `withdrawals`. Without this, the job keeps the rules of release 0.3.0.
-	Holds         bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
+	Holds bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
+	// The client follows Open.defaults, so the job may keep the behaviour of an earlier release.
+	TakesDefaults bool `protobuf:"varint,22,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1677,6 +1679,13 @@ func (x *Plan) GetWithdrawals() bool {
 func (x *Plan) GetHolds() bool {
 	if x != nil {
 		return x.Holds
+	}
+	return false
+}
+
+func (x *Plan) GetTakesDefaults() bool {
+	if x != nil {
+		return x.TakesDefaults
 	}
 	return false
 }
@@ -4490,7 +4499,9 @@ type Open struct {
 	// The chain begins at a source, so the program may emit the value of a source's record without sending it back (S20).
 	SourceValues bool `protobuf:"varint,10,opt,name=source_values,json=sourceValues,proto3" json:"source_values,omitempty"`
 	// The program may use Changes.prefix_lengths (S34).
-	Prefixes      bool `protobuf:"varint,11,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
+	Prefixes bool `protobuf:"varint,11,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
+	// The release whose behaviour the job has, such as "0.3.0" (docs/upgrades.md). Nodes up to release 0.4.0 send none.
+	Defaults      string `protobuf:"bytes,12,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4600,6 +4611,13 @@ func (x *Open) GetPrefixes() bool {
 		return x.Prefixes
 	}
 	return false
+}
+
+func (x *Open) GetDefaults() string {
+	if x != nil {
+		return x.Defaults
+	}
+	return ""
 }
 
 // Answer is the result of a call. An answer with only its id is valid for every kind of call.
@@ -5578,7 +5596,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xd2\x06\n" +
+	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xf9\x06\n" +
 	"\x04Plan\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12.\n" +
 	"\x05steps\x18\x02 \x03(\v2\x18.holdfast.simple.v1.StepR\x05steps\x12B\n" +
@@ -5599,7 +5617,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x03pid\x18\x0f \x01(\rR\x03pid\x12\x18\n" +
 	"\areports\x18\x10 \x01(\bR\areports\x12 \n" +
 	"\vwithdrawals\x18\x14 \x01(\bR\vwithdrawals\x12\x14\n" +
-	"\x05holds\x18\x15 \x01(\bR\x05holds\x1a;\n" +
+	"\x05holds\x18\x15 \x01(\bR\x05holds\x12%\n" +
+	"\x0etakes_defaults\x18\x16 \x01(\bR\rtakesDefaults\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -5896,7 +5915,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01\x12\x14\n" +
 	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05errorB\b\n" +
-	"\x06_value\"\xe9\x03\n" +
+	"\x06_value\"\x85\x04\n" +
 	"\x04Open\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12#\n" +
 	"\rsubtask_index\x18\x02 \x01(\rR\fsubtaskIndex\x12 \n" +
@@ -5909,7 +5928,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05chain\x18\t \x01(\x04R\x05chain\x12#\n" +
 	"\rsource_values\x18\n" +
 	" \x01(\bR\fsourceValues\x12\x1a\n" +
-	"\bprefixes\x18\v \x01(\bR\bprefixes\x1aD\n" +
+	"\bprefixes\x18\v \x01(\bR\bprefixes\x12\x1a\n" +
+	"\bdefaults\x18\f \x01(\tR\bdefaults\x1aD\n" +
 	"\x16CustomParallelismEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xab\x04\n" +

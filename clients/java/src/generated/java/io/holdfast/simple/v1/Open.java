@@ -12,6 +12,7 @@ public  final class Open extends
     jobName_ = "";
     operatorStates_ = emptyProtobufList();
     localOutputs_ = emptyIntList();
+    defaults_ = "";
   }
   public static final int JOB_NAME_FIELD_NUMBER = 1;
   private java.lang.String jobName_;
@@ -271,6 +272,30 @@ public  final class Open extends
   }
   private void clearPrefixes() {
     prefixes_ = false;
+  }
+  public static final int DEFAULTS_FIELD_NUMBER = 12;
+  private java.lang.String defaults_;
+  @java.lang.Override
+  public java.lang.String getDefaults() {
+    return defaults_;
+  }
+  @java.lang.Override
+  public com.google.protobuf.ByteString
+      getDefaultsBytes() {
+    return com.google.protobuf.ByteString.copyFromUtf8(defaults_);
+  }
+  private void setDefaults(
+      java.lang.String value) {
+    java.util.Objects.requireNonNull(value);
+    defaults_ = value;
+  }
+  private void clearDefaults() {
+    defaults_ = getDefaultInstance().getDefaults();
+  }
+  private void setDefaultsBytes(
+      com.google.protobuf.ByteString value) {
+    checkByteStringIsUtf8(value);
+    defaults_ = value.toStringUtf8();
   }
   public static io.holdfast.simple.v1.Open parseFrom(
       java.nio.ByteBuffer data)
@@ -616,6 +641,32 @@ public  final class Open extends
       instance.clearPrefixes();
       return this;
     }
+    @java.lang.Override
+    public java.lang.String getDefaults() {
+      return instance.getDefaults();
+    }
+    @java.lang.Override
+    public com.google.protobuf.ByteString
+        getDefaultsBytes() {
+      return instance.getDefaultsBytes();
+    }
+    public Builder setDefaults(
+        java.lang.String value) {
+      copyOnWrite();
+      instance.setDefaults(value);
+      return this;
+    }
+    public Builder clearDefaults() {
+      copyOnWrite();
+      instance.clearDefaults();
+      return this;
+    }
+    public Builder setDefaultsBytes(
+        com.google.protobuf.ByteString value) {
+      copyOnWrite();
+      instance.setDefaultsBytes(value);
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -643,11 +694,12 @@ public  final class Open extends
             "chain_",
             "sourceValues_",
             "prefixes_",
+            "defaults_",
           };
           java.lang.String info =
-              "\u0000\u000b\u0000\u0000\u0001\u000b\u000b\u0001\u0002\u0000\u0001\u0208\u0002\u000b" +
-              "\u0003\u000b\u0004\u0003\u0005\u001c\u0006\u0007\u00072\b+\t\u0003\n\u0007\u000b" +
-              "\u0007";
+              "\u0000\f\u0000\u0000\u0001\f\f\u0001\u0002\u0000\u0001\u0208\u0002\u000b\u0003\u000b" +
+              "\u0004\u0003\u0005\u001c\u0006\u0007\u00072\b+\t\u0003\n\u0007\u000b\u0007\f\u0208" +
+              "";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

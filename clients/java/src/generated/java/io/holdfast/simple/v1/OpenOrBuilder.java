@@ -35,4 +35,7 @@ public interface OpenOrBuilder extends
   long getChain();
   boolean getSourceValues();
   boolean getPrefixes();
+  java.lang.String getDefaults();
+  com.google.protobuf.ByteString
+      getDefaultsBytes();
 }

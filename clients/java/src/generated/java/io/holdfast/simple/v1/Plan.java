@@ -521,6 +521,18 @@ java.lang.String defaultValue) {
   private void clearHolds() {
     holds_ = false;
   }
+  public static final int TAKES_DEFAULTS_FIELD_NUMBER = 22;
+  private boolean takesDefaults_;
+  @java.lang.Override
+  public boolean getTakesDefaults() {
+    return takesDefaults_;
+  }
+  private void setTakesDefaults(boolean value) {
+    takesDefaults_ = value;
+  }
+  private void clearTakesDefaults() {
+    takesDefaults_ = false;
+  }
   public static io.holdfast.simple.v1.Plan parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1130,6 +1142,20 @@ java.lang.String defaultValue) {
       instance.clearHolds();
       return this;
     }
+    @java.lang.Override
+    public boolean getTakesDefaults() {
+      return instance.getTakesDefaults();
+    }
+    public Builder setTakesDefaults(boolean value) {
+      copyOnWrite();
+      instance.setTakesDefaults(value);
+      return this;
+    }
+    public Builder clearTakesDefaults() {
+      copyOnWrite();
+      instance.clearTakesDefaults();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1167,12 +1193,13 @@ java.lang.String defaultValue) {
             "reports_",
             "withdrawals_",
             "holds_",
+            "takesDefaults_",
           };
           java.lang.String info =
-              "\u0000\u0012\u0000\u0001\u0001\u0015\u0012\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
+              "\u0000\u0013\u0000\u0001\u0001\u0016\u0013\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
               "\u00032\u00042\u0005\u0208\u0006\u0208\u0007\u0208\b\n\t\u000b\n\u1009\u0000\u000b" +
               "\u0007\f\u1009\u0001\r\u1009\u0002\u000e\u0208\u000f\u000b\u0010\u0007\u0014\u0007" +
-              "\u0015\u0007";
+              "\u0015\u0007\u0016\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

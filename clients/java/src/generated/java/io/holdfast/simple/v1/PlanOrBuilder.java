@@ -68,4 +68,5 @@ java.lang.String defaultValue);
   boolean getReports();
   boolean getWithdrawals();
   boolean getHolds();
+  boolean getTakesDefaults();
 }
