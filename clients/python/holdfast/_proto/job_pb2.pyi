@@ -384,7 +384,7 @@ class SqlOperator(_message.Message):
     def __init__(self, plan: _Optional[bytes] = ..., description: _Optional[str] = ..., script: _Optional[_Union[SqlScript, _Mapping]] = ..., query: _Optional[str] = ..., emits_changes: _Optional[bool] = ...) -> None: ...
 
 class SqlScript(_message.Message):
-    __slots__ = ("digest", "session", "settings", "overrides", "definitions")
+    __slots__ = ("digest", "session", "settings", "overrides", "definitions", "text", "database", "directory", "lineages")
     class SettingsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -399,17 +399,32 @@ class SqlScript(_message.Message):
         key: str
         value: str
         def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class DatabaseEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
     DIGEST_FIELD_NUMBER: _ClassVar[int]
     SESSION_FIELD_NUMBER: _ClassVar[int]
     SETTINGS_FIELD_NUMBER: _ClassVar[int]
     OVERRIDES_FIELD_NUMBER: _ClassVar[int]
     DEFINITIONS_FIELD_NUMBER: _ClassVar[int]
+    TEXT_FIELD_NUMBER: _ClassVar[int]
+    DATABASE_FIELD_NUMBER: _ClassVar[int]
+    DIRECTORY_FIELD_NUMBER: _ClassVar[int]
+    LINEAGES_FIELD_NUMBER: _ClassVar[int]
     digest: str
     session: bytes
     settings: _containers.ScalarMap[str, str]
     overrides: _containers.ScalarMap[str, str]
     definitions: str
-    def __init__(self, digest: _Optional[str] = ..., session: _Optional[bytes] = ..., settings: _Optional[_Mapping[str, str]] = ..., overrides: _Optional[_Mapping[str, str]] = ..., definitions: _Optional[str] = ...) -> None: ...
+    text: str
+    database: _containers.ScalarMap[str, str]
+    directory: str
+    lineages: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, digest: _Optional[str] = ..., session: _Optional[bytes] = ..., settings: _Optional[_Mapping[str, str]] = ..., overrides: _Optional[_Mapping[str, str]] = ..., definitions: _Optional[str] = ..., text: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., lineages: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class Hold(_message.Message):
     __slots__ = ("longest_wait_ms", "implicit")
@@ -960,7 +975,7 @@ class ListResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ...) -> None: ...
 
 class JobSummary(_message.Message):
-    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered", "records_per_second", "lag")
+    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered", "records_per_second", "lag", "results")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -979,6 +994,7 @@ class JobSummary(_message.Message):
     DEAD_LETTERED_FIELD_NUMBER: _ClassVar[int]
     RECORDS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     LAG_FIELD_NUMBER: _ClassVar[int]
+    RESULTS_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     name: str
     status: JobStatus
@@ -997,7 +1013,16 @@ class JobSummary(_message.Message):
     dead_lettered: int
     records_per_second: float
     lag: int
-    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ...) -> None: ...
+    results: ResultStatus
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., results: _Optional[_Union[ResultStatus, _Mapping]] = ...) -> None: ...
+
+class ResultStatus(_message.Message):
+    __slots__ = ("state", "cause")
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
+    state: str
+    cause: str
+    def __init__(self, state: _Optional[str] = ..., cause: _Optional[str] = ...) -> None: ...
 
 class ReadHistoryRequest(_message.Message):
     __slots__ = ("job",)
@@ -1938,7 +1963,7 @@ class ReportProcessExitResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SubmitSqlRequest(_message.Message):
-    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove")
+    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove", "accept_loss")
     class DatabaseEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -1961,6 +1986,7 @@ class SubmitSqlRequest(_message.Message):
     REBUILD_FIELD_NUMBER: _ClassVar[int]
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     REMOVE_FIELD_NUMBER: _ClassVar[int]
+    ACCEPT_LOSS_FIELD_NUMBER: _ClassVar[int]
     text: str
     name: str
     database: _containers.ScalarMap[str, str]
@@ -1969,7 +1995,8 @@ class SubmitSqlRequest(_message.Message):
     rebuild: bool
     request_id: str
     remove: bool
-    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ...) -> None: ...
+    accept_loss: bool
+    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ..., accept_loss: _Optional[bool] = ...) -> None: ...
 
 class SubmitSqlResponse(_message.Message):
     __slots__ = ("name", "job_id", "joined", "bounded", "warnings", "explanation", "dropped", "output_uid", "columns")
