@@ -1,7 +1,6 @@
 package pgsource
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/jackc/pglogrepl"
@@ -39,24 +38,4 @@ func (t *table) withoutFormerRows() (names []string) {
 		}
 	}
 	return names
-}
-
-// mostNamedParts limits the statements in a notice.
-const mostNamedParts = 5
-
-// noticeMixedIdentity points out a partitioned table in which only some parts log former rows.
-func (r *reader) noticeMixedIdentity(t *table) {
-	lacking := t.withoutFormerRows()
-	if len(lacking) == 0 || len(lacking) == len(t.Parts) || r.Emit == emitInserts || r.bounded() || r.forSQL() || !t.allowsFull() {
-		return
-	}
-	text := fmt.Sprintf("some updates and deletes of %s have no `before`, because the table and each of its partitions need the replica identity "+
-		"FULL, which partitions do not inherit; run:", t.Name)
-	for _, name := range lacking[:min(len(lacking), mostNamedParts)] {
-		text += fmt.Sprintf(" ALTER TABLE %s REPLICA IDENTITY FULL;", name)
-	}
-	if more := len(lacking) - mostNamedParts; more > 0 {
-		text += fmt.Sprintf(" and the same for %d more", more)
-	}
-	r.noticeOnce("identity-"+lacking[len(lacking)-1], text)
 }

@@ -2,12 +2,8 @@ package pgsource
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 
-	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
@@ -128,38 +124,6 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 FROM root JOIN pg_class c ON c.oid = root.oid JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary`
 
-// describe reads a table from the catalog, and checks that the source can read the table.
-func (c *config) describe(ctx context.Context, db *session, name string) (*table, error) {
-	if c.forSQL() {
-		return c.describePlanned(ctx, db, name)
-	}
-	var t table
-	err := db.get(ctx, &t, tableQuery, postgres.TableNames(name)...)
-	switch {
-	case errors.Is(err, errNoRow):
-		return nil, &obstacle{cause: source.ErrSourceNotFound, text: fmt.Sprintf("%s has no table %q; create it, or correct the name. If a table that the job "+
-			"has read was dropped, the job then reports a gap", c.database.Place(), name)}
-	case hasCode(err, noPrivilege):
-		return nil, needsUser("the user may not use the schema of the table %q; have its owner run: GRANT USAGE ON SCHEMA %s TO %s;",
-			name, quote(strings.Trim(strings.Split(name, ".")[0], `"`)), c.user())
-	case err != nil:
-		return nil, err
-	}
-	t.chooseKey()
-	if err := c.checkTable(&t); err != nil {
-		return nil, err
-	}
-	return &t, c.checkColumns(&t)
-}
-
-// chooseKey takes the index of the replica identity as the key of a table without a primary key. It never replaces a primary key, because a
-// copy with that key would keep rows whose primary key has changed.
-func (t *table) chooseKey() {
-	if len(t.Key) == 0 {
-		t.Key = t.Parts[0].Indexed
-	}
-}
-
 // `logs` reports whether updates and deletes come with the former values of the given columns.
 func (p part) logs(columns []string) bool {
 	return p.Identity == identityFull || !slices.ContainsFunc(columns, func(name string) bool { return !slices.Contains(p.Indexed, name) })
@@ -184,7 +148,7 @@ func (t *table) allowsFull() bool {
 // describeAll describes the source's tables, in the order of their names.
 func (c *config) describeAll(ctx context.Context, db *session) (all []*table, _ error) {
 	for _, name := range c.spec.Topics {
-		t, err := c.describe(ctx, db, name)
+		t, err := c.rules.describe(ctx, db, name)
 		if err != nil {
 			return nil, err
 		}

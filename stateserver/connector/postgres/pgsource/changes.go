@@ -34,9 +34,6 @@ type change struct {
 
 // receiveChanges fills r.pending with the next changes of the slot.
 func (r *reader) receiveChanges(ctx context.Context, limit int, until lsn) error {
-	if stopped, err := r.keepStop(ctx); stopped || err != nil {
-		return err
-	}
 	d := r.decoder
 	clear(d.events)
 	clear(r.room)
@@ -51,7 +48,8 @@ func (r *reader) receiveChanges(ctx context.Context, limit int, until lsn) error
 	}
 	r.room = r.room[:0]
 	for i := range d.events {
-		if err := r.split(ctx, &d.events[i]); err != nil {
+		r.pass(&d.events[i])
+		if err := r.consumer.split(ctx, &d.events[i]); err != nil {
 			return err
 		}
 	}
@@ -64,9 +62,9 @@ func (r *reader) receiveChanges(ctx context.Context, limit int, until lsn) error
 	return nil
 }
 
-// split appends the changes of an event to r.room.
-func (r *reader) split(ctx context.Context, e *event) (err error) {
-	t, c := e.table, change{event: e}
+// pass notes the transaction and the partition of an event.
+func (r *reader) pass(e *event) {
+	t := e.table
 	settled := e.in.Commit < t.Since
 	if t.Reading != nil && (len(r.passed) == 0 || r.passed[len(r.passed)-1] != e.xid) {
 		r.passed = append(r.passed, e.xid)
@@ -75,36 +73,6 @@ func (r *reader) split(ctx context.Context, e *event) (err error) {
 		r.setShape(t.given, r.shapes[t.given].withPartition(e.partition, partMark{}))
 		t.Grown = true
 	}
-	if r.forSQL() {
-		return r.splitPlanned(ctx, e)
-	}
-	t.noteWriter(e, r.shapes[t.given])
-	if e.kind == pglogrepl.MessageTypeTruncate {
-		if !settled && r.OnTruncate != ignore {
-			return r.suspend(gapOf(gapTruncated, "the table %s was emptied with TRUNCATE, for which PostgreSQL logs no deletes of rows", t.Name))
-		}
-		if r.OnTruncate != ignore && (t.Reading == nil || t.Reading.Again) {
-			r.noticeOnce("truncated", fmt.Sprintf("the table %s was truncated; the gap was accepted, and the removed rows stay downstream", t.Name))
-		}
-		r.room = append(r.room, c)
-		return nil
-	}
-	if c.layout, err = r.layoutOf(ctx, t, e.relation); err != nil {
-		return err
-	}
-	if !c.layout.keyed(e) {
-		if !settled {
-			return r.suspend(gapOf(gapKey, "a change of %s lacks its key, because the primary key or the replica identity was different then", t.Name))
-		}
-		r.room = append(r.room, c)
-		if r.readsAgain() && (t.Reading == nil || t.Reading.Last != nil) {
-			t.Reading = &reading{Again: true}
-			return r.setHorizon(ctx)
-		}
-		return nil
-	}
-	r.room = c.appendParts(r.room)
-	return nil
 }
 
 // appendParts completes a change from its event, and appends it. An update of the primary key becomes a delete and an insert (P7).
@@ -209,25 +177,26 @@ func (r *reader) emitChanges(ctx context.Context, b *source.Batch, limit int) er
 		n := 1
 		if r.pending[0].continued {
 			n = 2
-		}
-		if n == 2 && r.forSQL() {
-			r.joinMove(&r.pending[0], &r.pending[1])
+			r.consumer.joinMove(&r.pending[0], &r.pending[1])
 		}
 		if last := &r.pending[n-1]; last.op != 0 || r.pending[0].op != 0 {
 			if may, err := r.mayEmit(ctx, last.in.Commit+1, b.Len() == 0); !may {
 				return err
 			}
 		}
-		if last := &r.pending[n-1]; r.lacksValues(last) {
+		if r.lacksValues(n - 1) {
 			if err := r.fetchValues(ctx); err != nil {
 				return err
 			}
-			if !last.fetched {
+			if !r.pending[n-1].fetched {
 				return nil
 			}
 		}
 		for i := range n {
-			if err := r.emitChange(b, &r.pending[i]); err != nil {
+			if r.pending[i].op == 0 {
+				continue
+			}
+			if err := r.consumer.emitChange(b, &r.pending[i]); err != nil {
 				return err
 			}
 		}
@@ -238,32 +207,5 @@ func (r *reader) emitChanges(ctx context.Context, b *source.Batch, limit int) er
 	if len(r.pending) == 0 && !r.decoder.expects {
 		r.state.At = r.decoder.at
 	}
-	return nil
-}
-
-func (r *reader) emitChange(b *source.Batch, c *change) error {
-	if c.op == 0 {
-		return nil
-	}
-	if r.forSQL() {
-		return r.emitPlanned(b, c)
-	}
-	if r.Emit == emitInserts && c.kind != pglogrepl.MessageTypeInsert {
-		what, property, choice := "updated", "on-update", r.OnUpdate
-		if c.kind == pglogrepl.MessageTypeDelete {
-			what, property, choice = "deleted", "on-delete", r.OnDelete
-		}
-		if choice == ignore || c.in.Commit < c.table.Since {
-			return nil
-		}
-		return r.suspend(gapOf(gapNotInserted, "a row of %s was %s, but the source emits only inserts, so results that count the row would be wrong; "+
-			"read changes instead, or set the property %s=ignore", c.table.Name, what, property))
-	}
-	rec := c.layout.record(r.scratch[:0], c.op, c.key, c.before, c.after, c.in.Micros)
-	if rec.err != nil {
-		rec.err = fmt.Errorf("%w (the change stays in the log even if you correct the row; change the field in a new version, or skip the record, or correct "+
-			"the row and %s)", rec.err, r.fromScratch(false))
-	}
-	r.scratch = r.emit(b, rec)
 	return nil
 }

@@ -79,7 +79,7 @@ func (r *reader) beginReading(ctx context.Context, db *session, t *followed) (*s
 		return nil, db.commit(ctx)
 	}
 	// The catalog is read with the same snapshot, or the rows could lack a column whose changes were dropped.
-	now, err := r.describe(ctx, db, t.given)
+	now, err := r.rules.describe(ctx, db, t.given)
 	if err != nil {
 		return nil, err
 	}
@@ -88,9 +88,6 @@ func (r *reader) beginReading(ctx context.Context, db *session, t *followed) (*s
 
 // readChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.
 func (r *reader) readChunk(ctx context.Context, t *followed) error {
-	if len(t.Key) == 0 {
-		return r.beginScan(ctx, t)
-	}
 	seen, err := r.beginReading(ctx, r.db, t)
 	if seen == nil || err != nil {
 		return err
@@ -107,10 +104,7 @@ func (r *reader) readChunk(ctx context.Context, t *followed) error {
 	if err := r.db.finish(ctx, t); err != nil {
 		return err
 	}
-	if c.whole && !r.forSQL() { // a bounded source has no later look at the catalog
-		err = r.checkCatalog(ctx)
-	}
-	if err == nil && (!r.bounded() || c.needs != 0) {
+	if !r.bounded() || c.needs != 0 {
 		err = r.db.makeDurable(ctx, seen)
 	}
 	if err == nil {
@@ -151,14 +145,9 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 		names = append(names, t.xmin())
 	}
 	sql := t.chunkQuery(strings.Join(names, ", "), t.Reading, limit)
-	op, before := byte(opRead), tuple(nil)
-	if t.Reading.Fills { // an update that changes nothing leaves sums and counts as they are
-		op = opUpdate
-		if len(t.withoutFormerRows()) == 0 {
-			before = row
-		}
-	}
-	returned, now, illegible := 0, time.Now().UnixMicro(), ""
+	encode := r.consumer.chunkEncoder(t)
+	returned, illegible := 0, ""
+	var refusal error
 	err := r.db.each(ctx, sql, slices.Concat(t.Reading.Last, t.Reading.End), func(values [][]byte) {
 		returned++
 		if len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
@@ -169,7 +158,10 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 		}
 		row.set(values)
 		illegible = cmp.Or(illegible, l.illegibleKey(row))
-		rec := l.record(c.text, op, row, before, row, now)
+		rec, err := encode(c.text, row)
+		if refusal == nil {
+			refusal = err
+		}
 		c.text, rec.text = rec.text, nil
 		for _, f := range l.key {
 			c.keys = append(append(c.keys, values[f.index]...), 0)
@@ -183,10 +175,8 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 		return needsUser("a row of %s has text that is not UTF-8 in the column %q of its key; correct the row, and run `holdfast resume %s`",
 			t.Name, illegible, r.spec.Owner.JobName)
 	}
-	for i := 0; i < len(c.records) && r.forSQL(); i++ { // a SQL job cannot skip a row
-		if err := c.records[i].err; err != nil {
-			return err
-		}
+	if refusal != nil {
+		return refusal
 	}
 	c.whole = returned < limit && returned == len(c.records)
 	t.chunkRows = nextLimit(len(c.records), len(c.text), limit, r.ChunkRows)

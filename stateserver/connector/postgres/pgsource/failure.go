@@ -57,45 +57,6 @@ type gapError struct {
 func (e *gapError) Error() string { return e.text }
 func (e *gapError) Unwrap() error { return e.at }
 
-// suspend returns the error that suspends the job because of a gap, and names the user's choices.
-func (r *reader) suspend(g *gap) error {
-	if r.forSQL() {
-		return healing(g.what)
-	}
-	return r.suspendWith(g, fmt.Sprintf("%s (%s).", g.what, g.kind))
-}
-
-// suspendWith is like `suspend`, with the text that precedes the choices.
-func (r *reader) suspendWith(g *gap, cause string) error {
-	const stay = "; rows that were deleted in the gap stay downstream"
-	var effect string
-	switch {
-	case g.kind == gapNotInserted:
-		effect = "skips the updates and deletes up to now"
-	case g.kind == gapTruncated:
-		effect = "continues, and the removed rows stay downstream; the property on-truncate=ignore always does so"
-	case r.readsAgain():
-		effect = "reads the current rows again (with the property after-gap=continue, it does not)" + stay
-	default:
-		effect = "continues without the missed changes (with the property after-gap=read-again, it reads the current rows again)" + stay
-	}
-	text := fmt.Sprintf("%s `holdfast resume %s --accept-gap` %s", cause, r.spec.Owner.JobName, effect)
-	if r.Mode != modeLatest { // otherwise a new job begins where the slot is, which is before the gap
-		text += ". For an exact result, " + r.fromScratch(g.kind == gapUndecodable)
-	}
-	return &gapError{text, &source.OffsetOutOfRangeError{Topic: splitTopic, Offset: r.state.Offset, First: r.state.Offset, Gap: g.kind}}
-}
-
-// fromScratch returns the advice for a new job. A fresh start has no effect on a job that runs, as it does after an accepted gap. If
-// `dropsSlot` is set, the new job must not get the old slot.
-func (c *config) fromScratch(dropsSlot bool) string {
-	cancel := "holdfast cancel " + c.spec.Owner.JobName
-	if dropsSlot {
-		cancel += " --purge"
-	}
-	return fmt.Sprintf("run `%s`, empty the job's targets, and start the program with `holdfast run --fresh`", cancel)
-}
-
 // An obstacle is an error that only a person can resolve. It refuses a new job, and suspends a running job. Its cause may be nil.
 type obstacle struct {
 	text  string
@@ -108,20 +69,6 @@ type obstacle struct {
 // needsUserAfterGap is like needsUser, for an obstacle that comes with a gap.
 func needsUserAfterGap(kind source.Gap, t *table, format string, args ...any) error {
 	return &obstacle{text: fmt.Sprintf(format, args...), gap: kind, table: t}
-}
-
-// withState completes an error with what the job's state says about its cause. Only a job that is suspended with a gap can accept one,
-// so an obstacle that comes with a gap becomes one. The user then resumes the job only once.
-func (r *reader) withState(err error) error {
-	if lack, ok := errors.AsType[missingColumn](err); ok {
-		if g := r.missingColumnGap(r.formerShape(lack.table), lack.table); g != nil {
-			return needsUser("%s", g.what)
-		}
-	}
-	if o, ok := errors.AsType[*obstacle](err); ok && o.gap != "" && !r.bounded() && !r.forSQL() && r.formerShape(o.table) != nil {
-		return r.suspendWith(&gap{kind: o.gap}, fmt.Sprintf("%s Changes may have been missed (%s). After that repair,", o.text, o.gap))
-	}
-	return err
 }
 
 // formerShape returns the shape that the state has for a table, or nil.
@@ -160,7 +107,7 @@ type inTable struct {
 
 func (e inTable) Unwrap() error { return e.error }
 
-// stopsJob reports whether an error comes from `suspend` or needsUser.
+// stopsJob reports whether an error is a gapError, or comes from needsUser.
 func stopsJob(err error) bool {
 	return errors.As(err, new(*gapError)) || errors.Is(err, source.ErrNeedsRepair)
 }

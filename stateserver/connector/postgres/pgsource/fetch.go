@@ -15,18 +15,13 @@ import (
 // mostFetches is the most rows whose values are fetched in one round trip.
 const mostFetches = 256
 
-// lacksValues reports whether the source must fetch unchanged TOAST values before it emits a change (P7). That is the case if the row
-// may be new downstream, or if the program's type cannot tell an absent value from null.
-func (r *reader) lacksValues(c *change) bool {
-	if c.op == 0 || c.fetched || c.after == nil || r.Emit == emitInserts && c.kind != pglogrepl.MessageTypeInsert {
+// lacksValues reports whether the source must fetch unchanged TOAST values before it emits the pending change with the given index.
+func (r *reader) lacksValues(i int) bool {
+	c := &r.pending[i]
+	if c.op == 0 || c.fetched || c.after == nil {
 		return false
 	}
-	always := r.Unchanged == "fetch" || r.Unchanged == "auto" && r.fields != nil
-	needs := always || c.op == opCreate || c.table.Reading != nil && c.table.Reading.Again
-	if r.forSQL() { // the job has the values, unless the row has come from a key that the reading had not reached
-		needs = c.op == opCreate
-	}
-	return needs && slices.ContainsFunc(c.layout.fields, func(f field) bool { return f.absentIn(c.after) })
+	return r.consumer.needsValues(i) && slices.ContainsFunc(c.layout.fields, func(f field) bool { return f.absentIn(c.after) })
 }
 
 // fetchValues completes the first pending changes that lack values, with the values that their rows have now. It completes none while
@@ -40,7 +35,7 @@ func (r *reader) fetchValues(ctx context.Context) error {
 	var batch pgconn.Batch
 	for i := 0; i < len(r.pending) && len(changes) < r.fetchLimit; i++ {
 		c := &r.pending[i]
-		if !r.lacksValues(c) || r.forSQL() && i > 1 && r.pending[i-1].op != 0 { // joinMove may still find the values in the job
+		if !r.lacksValues(i) {
 			continue
 		}
 		if !seen.sees(c.xid) {
@@ -96,7 +91,7 @@ func (r *reader) readValues(ctx context.Context, batch *pgconn.Batch, changes []
 		}
 		changes[i].fetched = true
 		if len(result.Rows) == 0 {
-			r.withoutRow(changes[i])
+			r.consumer.withoutRow(changes[i])
 			continue
 		}
 		size += changes[i].complete(result.Rows[0])
@@ -117,23 +112,4 @@ func (c *change) complete(values [][]byte) (size int) {
 		c.after[f.index], size = datum, size+len(values[i])
 	}
 	return size
-}
-
-// withoutRow handles a change whose row no longer exists, so that its values are gone for good. A later change deletes the row. The
-// change is dropped if a receiver would have to reject it without those values.
-func (r *reader) withoutRow(c *change) {
-	if r.forSQL() { // the job is held until that later change
-		c.complete(make([][]byte, len(c.missing())))
-		return
-	}
-	mayBeNew := c.op == opCreate || c.table.Reading != nil
-	if !slices.ContainsFunc(c.missing(), func(f field) bool { return f.required || mayBeNew && c.table.column(f.column).NotNull }) {
-		return
-	}
-	c.op = 0
-	text := fmt.Sprintf("an update of %s is left out, because it lacks a required large value, and its row has been deleted since", c.table.Name)
-	if c.table.allowsFull() {
-		text += fmt.Sprintf("; to get every update, run: ALTER TABLE %s REPLICA IDENTITY FULL;", c.table.Name)
-	}
-	r.noticeOnce("values-gone", text)
 }

@@ -76,13 +76,13 @@ func (c *config) checkMember(t *table, m member) error {
 	switch {
 	case m.Filtered:
 		return needsUserAfterGap(gapPublication, t, "the publication %s has only some rows of %s; filter them in the program, and run: %s", name, t.Name, all)
-	case m.Columns == nil, c.forSQL() && t.plan == nil: // the planner has not chosen the columns yet
+	case m.Columns == nil:
 		return nil
-	case c.fields == nil && !c.forSQL():
+	case c.takesAnyRow:
 		return needsUserAfterGap(gapPublication, t, "the publication %s has only some columns of %s; give the program's rows a type with those columns, or run: %s", name, t.Name, all)
 	}
 	for _, col := range t.Columns {
-		if c.reads(t, col.Name) && !slices.Contains(m.Columns, col.Number) {
+		if c.rules.reads(t, col.Name) && !slices.Contains(m.Columns, col.Number) {
 			return needsUserAfterGap(gapPublication, t, "the publication %s lacks the column %q of %s, which the job reads; to publish all columns, run: %s", name, col.Name, t.Name, all)
 		}
 	}

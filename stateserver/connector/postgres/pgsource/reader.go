@@ -28,11 +28,12 @@ type waiting string
 
 func (w waiting) Error() string { return string(w) }
 
-// reader reads the source's only split. Its state changes only together with the records of a batch, and everything else is dropped
-// with the connections.
+// reader is the replication core: it reads the source's only split for a consumer. Its state changes only together with the records of
+// a batch, and everything else is dropped with the connections.
 type reader struct {
 	*config
-	options source.OpenOptions
+	options  source.OpenOptions
+	consumer consumer
 
 	state         state
 	shapes        map[string]*shape
@@ -43,6 +44,8 @@ type reader struct {
 	// `accepts` is set until the reader has used the user's acceptance of a gap. See `diverge` for the other two.
 	accepts, mayDiverge bool
 	diverged            *gap
+	// acceptsAll is set if the consumer accepts every gap by itself.
+	acceptsAll bool
 
 	// `polling` is held while the reader may use `db`.
 	polling sync.Mutex
@@ -51,7 +54,6 @@ type reader struct {
 	stream  *stream
 	decoder *decoder
 	tables  []*followed
-	types   map[uint32]valueType
 	joins   joins
 
 	// `pending` is the part of `room` that has not been emitted.
@@ -59,9 +61,6 @@ type reader struct {
 	fetchLimit    int
 	scratch       []byte
 	chunk         chunk
-	// Only a SQL job uses `scan` and `status`.
-	scan   scan
-	status status
 	// A chunk counts if its snapshot sees the transactions in `passed`, and all before `horizon`. See awaitOlderTransactions for firstHorizon.
 	passed                []xid
 	horizon, firstHorizon *xid
@@ -89,6 +88,7 @@ func newReader(c *config, options source.OpenOptions) (*reader, error) {
 		config: c, options: options, accepts: options.AcceptGap, fetchLimit: 4,
 		shapes: map[string]*shape{}, noticed: map[string]bool{}, pauses: backoff.New(50*time.Millisecond, 2*time.Second),
 	}
+	r.consumer = c.rules.newConsumer(r)
 	err := r.restore(options.State)
 	r.state.Offset = options.Splits[0].StartOffset
 	return r, err
@@ -103,15 +103,19 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	r.polling.Lock()
 	defer r.polling.Unlock()
 	defer r.publish()
-	step := r.step
-	if r.forSQL() {
-		step = r.stepPlanned
-		defer r.emitStatus(b)
-	}
-	err := step(ctx, b, limit)
+	return r.consumer.poll(ctx, b, limit)
+}
+
+// unpublish takes a table out of the publication if the error of a step asks for that. It returns the error that remains.
+func (r *reader) unpublish(ctx context.Context, err error) error {
 	if refusal, ok := errors.AsType[unpublishable](err); ok {
-		err = r.withdraw(ctx, r.db, refusal)
+		return r.withdraw(ctx, r.db, refusal)
 	}
+	return err
+}
+
+// endPoll converts the error of a step into the result of Poll.
+func (r *reader) endPoll(ctx context.Context, err error) error {
 	switch {
 	case err == nil || ctx.Err() != nil:
 		if err != nil {
@@ -120,11 +124,9 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 		return nil
 	case errors.Is(err, errEnd):
 		return io.EOF
-	case r.heals(err):
-		return nil
 	case stopsJob(err) || errors.Is(err, source.ErrStateTooLarge):
 		r.disconnect()
-		return r.withState(err)
+		return err
 	}
 	return r.retry(err)
 }
@@ -176,7 +178,6 @@ func (r *reader) retry(err error) error {
 // step does the next piece of work: it connects, emits what waits, or gets a chunk or changes.
 func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 	if r.db == nil {
-		r.types = map[uint32]valueType{}
 		r.findJoins()
 		if err := r.connect(ctx); err != nil {
 			return err
@@ -187,8 +188,6 @@ func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 	switch err := r.announce(ctx); {
 	case err != nil:
 		return err
-	case r.scan.rows != nil:
-		return r.emitScan(ctx, b, limit)
 	case r.chunk.table != nil:
 		may, err := r.mayEmit(ctx, r.chunk.needs, true)
 		if may {
@@ -212,13 +211,13 @@ func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 	case t == nil && r.bounded():
 		return errEnd
 	case t != nil && until == 0 && time.Now().After(r.nextChunk):
-		return r.readChunk(ctx, t)
+		return r.consumer.readTable(ctx, t)
 	case until != 0:
 		if err := r.stream.ask(); err != nil {
 			return err
 		}
 	}
-	if err := r.receiveChanges(ctx, limit, until); err != nil || r.status.doubts {
+	if ready, err := r.consumer.receive(ctx, limit, until); err != nil || !ready {
 		return err
 	}
 	return r.emitChanges(ctx, b, limit)
@@ -273,7 +272,7 @@ func (r *reader) checkCatalog(ctx context.Context) error {
 			return err
 		}
 		if g := r.publicationGap(p); g != nil {
-			return r.suspend(g)
+			return r.consumer.onGap(g)
 		}
 		if p.breaksUpdates(tables) { // the next connection repairs it, or says how to
 			return waiting("the publication must get the generated columns of a replica identity")
@@ -284,13 +283,13 @@ func (r *reader) checkCatalog(ctx context.Context) error {
 			return err
 		}
 		if g := r.memberGap(r.shapes[t.given], t.table, p); g != nil {
-			return r.suspend(g)
+			return r.consumer.onGap(g)
 		}
 		switch g, err := r.examinePartitions(ctx, t); {
 		case err != nil:
 			return err
 		case g != nil:
-			return r.suspend(g)
+			return r.consumer.onGap(g)
 		}
 	}
 	r.nextCatalog = time.Now().Add(r.Catalog)
@@ -300,8 +299,8 @@ func (r *reader) checkCatalog(ctx context.Context) error {
 // update replaces the description of a table, unless the table has a gap.
 func (r *reader) update(ctx context.Context, t *followed, now *table) error {
 	was := r.shapes[t.given]
-	if g := r.compare(was, now); g != nil {
-		return r.suspend(g)
+	if g := r.rules.compare(was, now); g != nil {
+		return r.consumer.onGap(g)
 	}
 	if !slices.Equal(t.Columns, now.Columns) || t.Name != now.Name {
 		current, err := r.currentLayout(ctx, now)
@@ -311,7 +310,7 @@ func (r *reader) update(ctx context.Context, t *followed, now *table) error {
 		t.current, t.relation = current, nil
 	}
 	t.table = now
-	r.noticeMixedIdentity(now)
+	r.consumer.noteTable(now)
 	if s := was.next(now, was.Member); !reflect.DeepEqual(s, was) {
 		r.setShape(t.given, s)
 		return r.checkStateSize()
@@ -405,8 +404,7 @@ func (r *reader) disconnect() {
 	}
 	r.db, r.stream, r.decoder, r.pending, r.room, r.chunk, r.sample = nil, nil, nil, nil, nil, chunk{}, 0
 	r.joins = joins{tables: r.joins.tables}
-	r.scan.close()
-	r.status = status{op: r.status.op, text: r.status.text, unseen: r.status.unseen}
+	r.consumer.reset()
 }
 
 // Close implements [source.Reader].

@@ -25,10 +25,10 @@ func (s *selection) has(column string) bool {
 }
 
 // noteNewColumns plans another reading of a table whose earlier rows lack a column that this version reads.
-func (r *reader) noteNewColumns(t *followed) {
+func (r *programConsumer) noteNewColumns(t *followed) {
 	var added []string
 	for _, c := range t.Columns {
-		if was := r.state.Selection; was != nil && r.wanted(c.Name) && !was.has(c.Name) {
+		if was := r.state.Selection; was != nil && r.rules.wanted(c.Name) && !was.has(c.Name) {
 			added = append(added, c.Name)
 		}
 	}

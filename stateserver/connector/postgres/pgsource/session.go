@@ -22,7 +22,7 @@ const idleLimit, sendLimit = "8s", "5s"
 // textForms fixes the text of values, whatever the defaults of the database and the user are. With row_security off, a policy that
 // would hide rows causes an error instead.
 var textForms = map[string]string{
-	"DateStyle": "ISO, YMD", "TimeZone": "UTC", "IntervalStyle": "iso_8601", "extra_float_digits": "3", "bytea_output": "hex",
+	"DateStyle": "ISO, YMD", "TimeZone": "UTC", "extra_float_digits": "3", "bytea_output": "hex",
 	"row_security": "off", "jit": "off",
 }
 
@@ -36,9 +36,7 @@ func (c *config) connectionConfig() (*pgconn.Config, error) {
 		return nil, err
 	}
 	maps.Copy(pc.RuntimeParams, textForms)
-	if c.forSQL() {
-		pc.RuntimeParams["IntervalStyle"] = "postgres"
-	}
+	pc.RuntimeParams["IntervalStyle"] = c.rules.intervalStyle()
 	pc.RuntimeParams["application_name"] = c.name
 	pc.RuntimeParams["idle_in_transaction_session_timeout"] = idleLimit
 	// The user may be read-only.

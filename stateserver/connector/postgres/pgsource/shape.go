@@ -55,30 +55,34 @@ func (s *shape) withPartition(oid uint32, mark partMark) *shape {
 	return &with
 }
 
-// compare returns the gap between the former shape of a table and the table now, or nil.
-func (c *config) compare(was *shape, t *table) *gap {
+// identityGap returns a gap if a table has been replaced, or has another key.
+func identityGap(was *shape, t *table) *gap {
 	switch {
 	case was.OID != t.OID:
 		return gapOf(gapReplaced, "%s is not the table that the job has read: that table was dropped or renamed", t.Name)
 	case !slices.Equal(was.Key, t.Key):
 		return gapOf(gapKey, "the key of %s has changed from %q to %q", t.Name, was.Key, t.Key)
 	}
-	if g := c.missingColumnGap(was, t); g != nil {
-		return g
-	}
+	return nil
+}
+
+// typeGap returns a gap if stored values have got another text.
+func (c *config) typeGap(was *shape, t *table) *gap {
 	for _, m := range t.Types {
-		if version, known := was.Types[m.ID]; known && version != m.Version && c.reads(t, m.Column) {
+		if version, known := was.Types[m.ID]; known && version != m.Version && c.rules.reads(t, m.Column) {
 			return gapOf(gapType, "the type %s was altered, which changes values in the column %q of %s without changes of rows", m.Type, m.Column, t.Name)
 		}
 	}
-	if g := c.plannedGap(was, t); g != nil {
-		return g
-	}
+	return nil
+}
+
+// contentGap returns a gap if a change of columns, files or partitions has changed rows.
+func (c *config) contentGap(was *shape, t *table) *gap {
 	altered := false
 	for _, col := range t.Columns {
 		mark, known := was.Columns[col.Name]
 		switch {
-		case !c.reads(t, col.Name):
+		case !c.rules.reads(t, col.Name):
 		case known && mark.Number != col.Number:
 			return gapOf(gapColumn, "the column %q of %s was replaced by another column of that name", col.Name, t.Name)
 		case !known && col.Filled && !was.hasNumber(col.Number):
@@ -90,41 +94,15 @@ func (c *config) compare(was *shape, t *table) *gap {
 	return c.compareParts(was, t, altered)
 }
 
-// missingColumnGap returns a gap if a field of the program has lost its column, and would be null from now on. `was` may be nil.
-func (c *config) missingColumnGap(was *shape, t *table) *gap {
-	if was == nil || c.fields == nil {
-		return nil
-	}
-	for _, name := range slices.Sorted(maps.Keys(was.Columns)) {
-		if !c.wanted(name) || slices.ContainsFunc(t.columnNames(), sameColumn(name)) {
-			continue
-		}
-		i := slices.IndexFunc(t.Columns, func(now column) bool { return now.Number == was.Columns[name].Number })
-		if i < 0 {
-			return gapOf(gapColumnMissing, "the column %q of %s was dropped, but the program's rows have the field %[1]q; remove the field in a new version "+
-				"of the program", name, t.Name)
-		}
-		if now := t.Columns[i].Name; !c.wanted(now) || len(c.spec.Topics) == 1 { // with several tables, the field may serve another one
-			return gapOf(gapColumnMissing, "the column %q of %s was renamed to %q, but the program's rows have the field %[1]q; rename the field in a new "+
-				"version of the program, or run: ALTER TABLE %[2]s RENAME %[4]s TO %s;", name, t.Name, now, quote(now), quote(name))
-		}
-	}
-	return nil
-}
-
 // hasNumber reports whether the shape has a column with the given number, under any name.
 func (s *shape) hasNumber(number int) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Values(s.Columns)), func(m columnMark) bool { return m.Number == number })
 }
 
-// compareParts is the part of `compare` for files and partitions. `altered` is set if a column that the source reads is new or
+// compareParts is the part of contentGap for files and partitions. `altered` is set if a column that the source reads is new or
 // altered. Without that, a new file comes from VACUUM FULL, CLUSTER or TRUNCATE, and the slot reports the last of these, except for a
 // partition.
 func (c *config) compareParts(was *shape, t *table, altered bool) *gap {
-	advice := "; the property on-truncate=ignore allows that"
-	if c.forSQL() {
-		advice = ""
-	}
 	removed := len(was.Parts)
 	for i, p := range t.Parts {
 		mark, known := was.Parts[p.OID]
@@ -139,11 +117,11 @@ func (c *config) compareParts(was *shape, t *table, altered bool) *gap {
 		case altered:
 			return gapOf(gapRewritten, "the table %s was rewritten after a change of its columns, which can change values without changes of rows", t.Name)
 		case i > 0 && c.OnTruncate != ignore:
-			return gapOf(gapPartitionRewrite, "the partition %s of %s was truncated or rewritten%s", p.Name, t.Name, advice)
+			return gapOf(gapPartitionRewrite, "the partition %s of %s was truncated or rewritten", p.Name, t.Name)
 		}
 	}
 	if removed > 0 && c.OnTruncate != ignore {
-		return gapOf(gapPartitionRemoved, "a partition of %s was detached or dropped%s", t.Name, advice)
+		return gapOf(gapPartitionRemoved, "a partition of %s was detached or dropped", t.Name)
 	}
 	return nil
 }

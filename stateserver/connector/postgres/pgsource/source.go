@@ -56,14 +56,12 @@ type config struct {
 	spec     connector.Spec
 	env      *connector.Env
 	database postgres.Database
-	// `fields` lists the fields of the program's row type. The list is nil if the program takes any row.
-	fields rows.Columns
+	rules    rules
+	// `fields` lists the fields of the program's row type. If the program declares none, takesAnyRow is set.
+	fields      rows.Columns
+	takesAnyRow bool
 	// `name` identifies the source in the database. It names the source's connections, and its own slot and publication.
 	name string
-	// `plans` has the tables of a SQL job, by their names in spec.Topics. It is nil for a program.
-	plans map[string]*planned
-	// `views` has the digests of the views that a SQL job has inlined, by their names.
-	views map[string]string
 	// publishesInserts is set in the copy that stands for a SQL job's second publication; see `shares`.
 	publishesInserts bool
 }
@@ -85,9 +83,11 @@ func parse(spec connector.Spec, env *connector.Env) (_ *config, err error) {
 		return nil, errors.New("slot.name must have 1 to 63 lower-case letters, digits and underscores")
 	}
 	if spec.SQL != nil {
-		err = c.takePlan(spec.SQL.GetSource())
+		c.rules, err = newSQLRules(c, spec.SQL.GetSource())
 	} else {
+		c.rules = programRules{c}
 		c.fields, err = c.declaredFields()
+		c.takesAnyRow = c.fields == nil
 	}
 	if err != nil {
 		return nil, err

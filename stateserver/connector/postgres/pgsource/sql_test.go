@@ -163,7 +163,7 @@ func sqlLargeTransaction(t *testing.T, db *postgrestest.Server) {
 	j.save()
 	j.restore()
 	j.await("the rest", func() bool {
-		j.reader.status.verifiedAt = time.Time{}
+		j.consumer().status.verifiedAt = time.Time{}
 		return len(j.replica[0]) == 100
 	})
 	j.settle()

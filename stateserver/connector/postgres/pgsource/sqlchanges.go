@@ -16,8 +16,8 @@ import (
 // opClear is the operation of a TRUNCATE in a SQL job.
 const opClear = 't'
 
-// plannedLayout returns the layout whose fields are the plan's columns. It is not `identified` if one is missing or has another type than now.
-func plannedLayout(t *table, columns []column) *layout {
+// newLayout returns the layout whose fields are the plan's columns. It is not `identified` if one is missing or has another type than now.
+func (*sqlConsumer) newLayout(_ context.Context, t *table, columns []column) (*layout, error) {
 	l := &layout{sent: len(columns), table: t.Name, sql: &sqltuple.Record{Table: t.plan.index}}
 	for _, c := range columns {
 		l.columns = append(l.columns, c.Name)
@@ -25,7 +25,7 @@ func plannedLayout(t *table, columns []column) *layout {
 	for _, c := range t.plan.Columns {
 		i := slices.Index(l.columns, c.Name)
 		if i < 0 || columns[i].Type != t.column(c.Name).Type {
-			return l
+			return l, nil
 		}
 		l.fields = append(l.fields, field{column: c.Name, index: i, required: c.NotNull, encode: func(dst, text []byte) []byte { return append(dst, text...) }})
 	}
@@ -33,7 +33,7 @@ func plannedLayout(t *table, columns []column) *layout {
 		l.key = append(l.key, *l.field(name))
 	}
 	l.identified = true
-	return l
+	return l, nil
 }
 
 // sqlRecord appends a record of a SQL job to dst. Either row may be nil.
@@ -64,8 +64,8 @@ func (l *layout) appendFields(dst []sqltuple.Field, row tuple) []sqltuple.Field 
 	return dst
 }
 
-// splitPlanned is the end of `split` for a SQL job. A change that does not fit the plan makes the source read the table again.
-func (r *reader) splitPlanned(ctx context.Context, e *event) (err error) {
+// split implements recordWriter. A change that does not fit the plan makes the source read the table again.
+func (r *sqlConsumer) split(ctx context.Context, e *event) (err error) {
 	t, c := e.table, change{event: e}
 	r.status.pass(e.xid)
 	switch {
@@ -119,7 +119,7 @@ func (l *layout) keyHash(row tuple) byte {
 }
 
 // joinMove turns the delete and the insert of a changed key back into one update, if the job has the row's values under the former key.
-func (r *reader) joinMove(from, to *change) {
+func (r *sqlConsumer) joinMove(from, to *change) {
 	if from.op == 0 || to.op == 0 || to.fetched {
 		return
 	}
@@ -131,8 +131,25 @@ func (r *reader) joinMove(from, to *change) {
 	to.moved = true
 }
 
-// emitPlanned is emitChange for a SQL job.
-func (r *reader) emitPlanned(b *source.Batch, c *change) error {
+// needsValues implements recordWriter. The job has the values, unless the row has come from a key that the reading had not reached.
+// For a later change, joinMove may still find them there.
+func (r *sqlConsumer) needsValues(i int) bool {
+	return r.pending[i].op == opCreate && (i <= 1 || r.pending[i-1].op == 0)
+}
+
+// withoutRow implements recordWriter. The job is held until the later change that deletes the row.
+func (*sqlConsumer) withoutRow(c *change) { c.complete(make([][]byte, len(c.missing()))) }
+
+// chunkEncoder implements recordWriter. A SQL job cannot skip a row.
+func (*sqlConsumer) chunkEncoder(t *followed) func([]byte, tuple) (record, error) {
+	return func(dst []byte, row tuple) (record, error) {
+		rec := t.current.sqlRecord(dst, sqltuple.Insert, nil, row)
+		return rec, rec.err
+	}
+}
+
+// emitChange implements recordWriter.
+func (r *sqlConsumer) emitChange(b *source.Batch, c *change) error {
 	l, op, old := c.layout, sqltuple.Upsert, tuple(nil)
 	switch {
 	case c.op == opClear:
@@ -159,7 +176,7 @@ func (r *reader) emitPlanned(b *source.Batch, c *change) error {
 }
 
 // emitRecord appends a record without rows to the batch.
-func (r *reader) emitRecord(b *source.Batch, rec *sqltuple.Record) {
+func (r *sqlConsumer) emitRecord(b *source.Batch, rec *sqltuple.Record) {
 	text := rec.Append(r.scratch[:0])
 	r.scratch = text
 	b.Append(source.Entry{Offset: r.state.Offset, LeaderEpoch: -1, Value: text})

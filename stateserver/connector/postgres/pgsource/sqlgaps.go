@@ -1,6 +1,7 @@
 package pgsource
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,17 +19,20 @@ type healing string
 
 func (h healing) Error() string { return string(h) }
 
+// onGap implements gapHandler.
+func (*sqlConsumer) onGap(g *gap) error { return healing(g.what) }
+
 // spoil records a gap that the catalog does not show.
-func (r *reader) spoil(t *followed, why string) error {
+func (r *sqlConsumer) spoil(t *followed, why string) error {
 	t.Spoiled = fmt.Sprintf("the job cannot apply the changes of %s, because %s", t.Name, why)
 	return healing(t.Spoiled)
 }
 
 // `heals` reports whether the source of a SQL job gets over an error by itself, and then schedules the next connection.
-func (r *reader) heals(err error) bool {
+func (r *sqlConsumer) heals(err error) bool {
 	keyless, ok := errors.AsType[unpublishable](err)
 	isRestored := ok && r.formerShape(keyless.table) == nil && !r.isNew() // a dump adds keys last
-	if !r.forSQL() || !isRestored && !errors.As(err, new(healing)) && !errors.As(err, new(absentTable)) {
+	if !isRestored && !errors.As(err, new(healing)) && !errors.As(err, new(absentTable)) {
 		return false
 	}
 	r.disconnect()
@@ -37,11 +41,13 @@ func (r *reader) heals(err error) bool {
 	return true
 }
 
+// compare implements `rules`.
+func (c *sqlRules) compare(was *shape, t *table) *gap {
+	return cmp.Or(identityGap(was, t), c.typeGap(was, t), c.plannedGap(was, t), c.contentGap(was, t))
+}
+
 // plannedGap returns the gaps that only a SQL job has, because reading a table again does that job no harm.
-func (c *config) plannedGap(was *shape, t *table) *gap {
-	if !c.forSQL() {
-		return nil
-	}
+func (c *sqlRules) plannedGap(was *shape, t *table) *gap {
 	if t.Edits != was.Edits {
 		return gapOf(gapNotInserted, "the table %s is declared to have only inserts, but the server's statistics show updates or deletes", t.Name)
 	}
@@ -62,8 +68,8 @@ func (c *config) plannedGap(was *shape, t *table) *gap {
 	return nil
 }
 
-// plannedProgress is progressOf for a table that a SQL job has followed. A table without a key cannot continue its reading.
-func (r *reader) plannedProgress(t *followed, was *progress, g *gap, since lsn) *progress {
+// resume implements gapHandler. A table without a key cannot continue its reading.
+func (r *sqlConsumer) resume(t *followed, was *progress, g *gap, _ bool, since lsn) *progress {
 	isCutOff := len(t.Key) == 0 && was.Reading != nil && was.Reading.Snapshot != nil && !was.Reading.Whole
 	if g == nil && !isCutOff {
 		return was
@@ -75,7 +81,7 @@ func (r *reader) plannedProgress(t *followed, was *progress, g *gap, since lsn) 
 }
 
 // emitClear emits the next Clear that must precede a reading. It reports whether there was one.
-func (r *reader) emitClear(b *source.Batch) bool {
+func (r *sqlConsumer) emitClear(b *source.Batch) bool {
 	i := slices.IndexFunc(r.tables, func(t *followed) bool { return t.Uncleared })
 	if i < 0 {
 		return false
@@ -97,7 +103,7 @@ func (l *layout) hasKnownLabels(t *table, row tuple) bool {
 }
 
 // checkLabels finds a label that was added, used and renamed between two looks at the catalog.
-func (r *reader) checkLabels(ctx context.Context, l *layout, e *event) error {
+func (r *sqlConsumer) checkLabels(ctx context.Context, l *layout, e *event) error {
 	known := func() bool { return l.hasKnownLabels(e.table.table, e.old) && l.hasKnownLabels(e.table.table, e.row) }
 	if known() {
 		return nil

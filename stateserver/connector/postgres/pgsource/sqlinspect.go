@@ -25,7 +25,8 @@ type Inspector struct {
 
 // NewInspector returns an Inspector that queries through the given connection.
 func NewInspector(pg *pgconn.PgConn, properties map[string]string, env *connector.Env) (_ *Inspector, err error) {
-	in := &Inspector{config: config{env: env, name: "holdfast", plans: map[string]*planned{}}, db: &session{pg}}
+	in := &Inspector{config: config{env: env, name: "holdfast"}, db: &session{pg}}
+	in.config.rules = &sqlRules{config: &in.config}
 	if err := settings.Pick(properties, &in.config.Settings); err != nil {
 		return nil, err
 	}
@@ -141,24 +142,7 @@ func (in *Inspector) checkServer(ctx context.Context) error {
 		return needsUser("%s", text)
 	}
 	db.close()
-	return c.checkSlots(ctx, in.db)
-}
-
-// checkSlots refuses a server that has no room for the source's slot. A slot whose name begins with the source's name may be reused.
-func (c *config) checkSlots(ctx context.Context, db *session) error {
-	if c.Slot != "" {
-		found, err := c.readSlot(ctx, db)
-		if err != nil {
-			return err
-		}
-		return c.checkGivenSlot(found)
-	}
-	var slots struct{ Exhausted bool }
-	const sql = `SELECT count(*) >= current_setting('max_replication_slots')::int AS exhausted FROM pg_replication_slots WHERE NOT starts_with(slot_name, $1)`
-	if err := db.get(ctx, &slots, sql, c.name); err != nil || !slots.Exhausted {
-		return err
-	}
-	return c.noFreeSlot()
+	return c.rules.checkSlot(ctx, in.db)
 }
 
 // Probe checks the set-up of a SQL job's source when the job is submitted, and changes nothing. A database that is away is no error.

@@ -32,27 +32,6 @@ func (p *planned) keyNames() (names []string) {
 	return names
 }
 
-// forSQL reports whether the source belongs to a SQL job.
-func (c *config) forSQL() bool { return c.plans != nil }
-
-// takePlan takes the tables from the plan of a SQL job, and refuses the properties that would hide changes from that job.
-func (c *config) takePlan(plan *planv1.Source) error {
-	hides := slices.Contains([]string{c.OnUpdate, c.OnDelete, c.OnTruncate}, ignore) || c.AfterGap == "continue" || len(c.Excluded) > 0
-	if hides || c.Mode != modeInitial || c.Emit == emitInserts {
-		return errors.New("a SQL job needs all rows and all changes of its tables; remove the options scan.startup.mode, emit, " +
-			"exclude-columns, on-update, on-delete, on-truncate and after-gap")
-	}
-	c.plans = map[string]*planned{}
-	c.views = plan.GetViews()
-	c.spec.Topics = nil
-	for i, relation := range plan.GetRelations() {
-		name := postgres.QualifiedName(relation.Schema, relation.Name)
-		c.plans[name] = &planned{relation, i}
-		c.spec.Topics = append(c.spec.Topics, name)
-	}
-	return nil
-}
-
 // describeExactly reads the table with the given name, in SQL's notation. It returns errNoRow if there is none.
 func describeExactly(ctx context.Context, db *session, name string) (*table, []postgres.PlanColumn, error) {
 	var t table
@@ -78,8 +57,8 @@ type absentTable struct{ error }
 
 func (e absentTable) Unwrap() error { return e.error }
 
-// describePlanned is `describe` for a SQL job. It also checks that the table still fits the plan (P15).
-func (c *config) describePlanned(ctx context.Context, db *session, name string) (*table, error) {
+// describe implements `rules`. It also checks that the table still fits the plan (P15).
+func (c *sqlRules) describe(ctx context.Context, db *session, name string) (*table, error) {
 	t, columns, err := describeExactly(ctx, db, name)
 	if errors.Is(err, errNoRow) {
 		return nil, absentTable{needsUser("%s has no table %s; create it, or change the query and submit it with --rebuild", c.database.Place(), name)}

@@ -83,7 +83,7 @@ func runHistory(j *sqlJob, rnd *rand.Rand) {
 		switch n := rnd.IntN(200); {
 		case step%150 == 149:
 			j.settle()
-		case n < 3 && j.reader.scan.db == nil: // a scan keeps its table locked until it is polled
+		case n < 3 && j.consumer().scan.db == nil: // a scan keeps its table locked until it is polled
 			commit(randomGap(rnd, &labels))
 		case n < 6:
 			j.restore()

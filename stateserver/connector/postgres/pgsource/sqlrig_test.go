@@ -238,3 +238,5 @@ func (j *sqlJob) awaitHeld(reason string) {
 	j.t.Helper()
 	j.await("a hold with "+reason, func() bool { return j.status.Op == sqltuple.Held && strings.Contains(j.status.Text, reason) })
 }
+
+func (j *sqlJob) consumer() *sqlConsumer { return j.reader.consumer.(*sqlConsumer) }

@@ -24,7 +24,7 @@ type scan struct {
 }
 
 // beginScan starts the query for all rows of a table, unless it gets no snapshot that counts.
-func (r *reader) beginScan(ctx context.Context, t *followed) (err error) {
+func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	s := &r.scan
 	if s.db == nil {
 		if s.db, err = r.dial(ctx); err != nil {
@@ -63,7 +63,7 @@ func (s *scan) watch(ctx context.Context) (stop func()) {
 }
 
 // emitScan moves the next rows of the scan into the batch.
-func (r *reader) emitScan(ctx context.Context, b *source.Batch, limit int) error {
+func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) error {
 	s := &r.scan
 	defer s.watch(ctx)()
 	row, _ := s.table.current.blankRow()

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/internal/backoff"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 )
 
@@ -46,33 +45,15 @@ func (s *status) pass(x xid) {
 	}
 }
 
-// stepPlanned is `step` for a SQL job. It leaves room for the status.
-func (r *reader) stepPlanned(ctx context.Context, b *source.Batch, limit int) (err error) {
-	switch s := &r.status; {
-	case s.op == 0: // connecting may take long, so a status comes first
-		return nil
-	case r.db != nil && r.emitClear(b):
-		return nil
-	case !s.unseenSince.IsZero(): // further changes could keep the check from ever seeing all commits
-		err = backoff.Sleep(ctx, min(time.Since(s.unseenSince)+time.Millisecond, pollWait))
-	default:
-		err = r.step(ctx, b, max(limit-1, 1))
-	}
-	if err != nil || !r.isVerifyDue(b) {
-		return err
-	}
-	return r.verify(ctx)
-}
-
 // inside reports whether a transaction has been passed only in part.
 func (p position) inside() bool { return p.Last.Micros != 0 && p.Next <= p.Last.Commit }
 
 // atBoundary reports whether the records so far end between two transactions of the server's present log.
-func (r *reader) atBoundary() bool {
+func (r *sqlConsumer) atBoundary() bool {
 	return len(r.pending) == 0 && !r.decoder.expects && !r.state.At.inside()
 }
 
-func (r *reader) isVerifyDue(b *source.Batch) bool {
+func (r *sqlConsumer) isVerifyDue(b *source.Batch) bool {
 	if r.status.doubts || !r.status.unseenSince.IsZero() {
 		return true
 	}
@@ -102,7 +83,7 @@ const fingerprintQuery = `SELECT (SELECT to_json(q) FROM (` + snapshotQuery + `)
 		FROM pg_publication p WHERE pubname IN ($4, $5)) marks (mark)`
 
 // readFingerprint runs fingerprintQuery, which it prepares once for each connection.
-func (r *reader) readFingerprint(ctx context.Context) (seen snapshot, fingerprint string, _ error) {
+func (r *sqlConsumer) readFingerprint(ctx context.Context) (seen snapshot, fingerprint string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	if r.status.fingerprint == "" {
@@ -119,7 +100,7 @@ func (r *reader) readFingerprint(ctx context.Context) (seen snapshot, fingerprin
 		}
 	}
 	names, _ := json.Marshal(r.spec.Topics) // they are strings
-	views, _ := json.Marshal(r.viewNames())
+	views, _ := json.Marshal(r.rules.viewNames())
 	args := []string{string(names), partList(tables...), "{" + strings.Join(slices.Compact(types), ",") + "}", r.publication(), r.name + insertsSuffix, string(views)}
 	result := r.db.pg.ExecPrepared(ctx, "fingerprint", parameters(args), nil, nil).Read()
 	if result.Err != nil {
@@ -130,14 +111,14 @@ func (r *reader) readFingerprint(ctx context.Context) (seen snapshot, fingerprin
 }
 
 // verify checks the catalog for gaps up to the position. The check counts only if it sees every transaction that was passed.
-func (r *reader) verify(ctx context.Context) error {
+func (r *sqlConsumer) verify(ctx context.Context) error {
 	s := &r.status
 	seen, fingerprint, err := r.readFingerprint(ctx)
 	if err == nil && (fingerprint != s.fingerprint || slices.ContainsFunc(r.tables, func(t *followed) bool { return t.Grown })) {
 		err = r.checkCatalog(ctx)
 	}
 	if err == nil && fingerprint != s.fingerprint {
-		err = r.checkViews(ctx, r.db)
+		err = r.checkDefinitions(ctx)
 	}
 	if err != nil {
 		return err
@@ -162,7 +143,7 @@ func (r *reader) verify(ctx context.Context) error {
 }
 
 // currentStatus returns the status that describes all records so far.
-func (r *reader) currentStatus() (sqltuple.Op, string) {
+func (r *sqlConsumer) currentStatus() (sqltuple.Op, string) {
 	s := &r.status
 	switch t := r.unreadTable(); {
 	case r.db == nil:
@@ -184,7 +165,7 @@ func (r *reader) currentStatus() (sqltuple.Op, string) {
 }
 
 // emitStatus ends a batch. Without new records, an Open stays true, and no status is repeated.
-func (r *reader) emitStatus(b *source.Batch) {
+func (r *sqlConsumer) emitStatus(b *source.Batch) {
 	s := &r.status
 	op, text := r.currentStatus()
 	if b.Len() == 0 && (op == s.op && text == s.text || op == sqltuple.Moving && s.op == sqltuple.Open) {

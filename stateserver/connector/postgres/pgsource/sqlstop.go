@@ -32,10 +32,10 @@ FROM pg_stat_get_activity(NULL) WHERE starts_with(application_name, $1) AND pg_g
 func (c *config) stopPrefix() string { return fmt.Sprintf("holdfast verify %x ", hashOf(c.spec.Owner)) }
 
 // keepStop reports whether the source must take no further changes for now.
-func (r *reader) keepStop(ctx context.Context) (stopped bool, _ error) {
+func (r *sqlConsumer) keepStop(ctx context.Context) (stopped bool, _ error) {
 	d := r.decoder
 	switch {
-	case !r.forSQL() || r.unreadTable() != nil:
+	case r.unreadTable() != nil:
 		d.stop = 0
 	case time.Since(r.status.stopReadAt) >= stopEvery:
 		r.status.stopReadAt = time.Now()

@@ -10,12 +10,12 @@ import (
 )
 
 // viewNames returns the sorted names of the inlined views. The result is never nil, so its JSON is an array.
-func (c *config) viewNames() []string {
+func (c *sqlRules) viewNames() []string {
 	return append([]string{}, slices.Sorted(maps.Keys(c.views))...)
 }
 
 // checkViews refuses a view that is no longer what the plan has inlined (P15). The session must not be in a transaction.
-func (c *config) checkViews(ctx context.Context, db *session) error {
+func (c *sqlRules) checkViews(ctx context.Context, db *session) error {
 	for _, name := range c.viewNames() {
 		switch now, err := readView(ctx, db, name); {
 		case hasCode(err, lockNotAvailable):

@@ -44,7 +44,7 @@ type findings struct {
 // and after a gap that the user has accepted.
 func (r *reader) connect(ctx context.Context) (err error) {
 	var f findings
-	r.accepts = r.accepts || r.forSQL()
+	r.accepts = r.accepts || r.acceptsAll
 	if r.db, err = r.dial(ctx); err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func (r *reader) connect(ctx context.Context) (err error) {
 	if f.tables, err = r.describeAll(ctx, r.db); err != nil {
 		return err
 	}
-	if err = r.checkViews(ctx, r.db); err != nil {
+	if err = r.consumer.checkDefinitions(ctx); err != nil {
 		return err
 	}
 	if r.bounded() {
@@ -100,7 +100,7 @@ func (r *reader) inspect(ctx context.Context, replication *pgconn.PgConn, f *fin
 		return err
 	}
 	if f.lost != nil && !r.accepts {
-		return r.suspend(f.lost)
+		return r.consumer.onGap(f.lost)
 	}
 	if f.lost != nil || r.isNew() {
 		if err := r.prepareSlot(ctx, f); err != nil {
@@ -200,7 +200,7 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 		r.rename(tables[i])
 		gaps[i] = r.tableGap(tables[i], f)
 		if gaps[i] != nil && !r.accepts {
-			return r.suspend(gaps[i])
+			return r.consumer.onGap(gaps[i])
 		}
 	}
 	since := f.flushed
@@ -210,13 +210,9 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 	if f.lost != nil || r.isNew() {
 		r.state.At, r.state.Seen, r.diverged = position{since, transaction{Commit: since}}, 0, nil
 		r.state.Epoch++
-		r.status.unseen = nil
 	}
 	for i, t := range tables {
 		t.progress = r.progressOf(t, gaps[i], f.lost != nil, since)
-		if r.shapes[t.given] != nil {
-			r.noteNewColumns(t)
-		}
 		if was, member := r.shapes[t.given], f.publication.Members[t.OID].Version; was == nil || gaps[i] != nil {
 			r.setShape(t.given, shapeOf(t.table, member))
 		} else {
@@ -252,7 +248,7 @@ func (r *reader) tableGap(t *followed, f *findings) *gap {
 	if was == nil || f.lost != nil {
 		return f.lost
 	}
-	if g := r.compare(was, t.table); g != nil {
+	if g := r.rules.compare(was, t.table); g != nil {
 		return g
 	}
 	if p := r.state.Tables[t.given]; p != nil && p.Spoiled != "" {
@@ -266,7 +262,7 @@ func (r *reader) tableGap(t *followed, f *findings) *gap {
 
 // progressOf returns the state with which a table continues. `accepted` is the table's gap, or nil. `moved` is set if the position is new.
 func (r *reader) progressOf(t *followed, accepted *gap, moved bool, since lsn) *progress {
-	p, was := r.state.Tables[t.given], r.shapes[t.given]
+	p := r.state.Tables[t.given]
 	if p == nil {
 		p = &progress{Since: since}
 		if r.Mode != modeLatest {
@@ -274,31 +270,11 @@ func (r *reader) progressOf(t *followed, accepted *gap, moved bool, since lsn) *
 		}
 		return p
 	}
-	if r.forSQL() {
-		return r.plannedProgress(t, p, accepted, since)
-	}
-	if r.accepts {
-		p.Since = since
-	}
-	if accepted == nil {
-		return p
-	}
-	if moved || was.OID != t.OID {
-		p.Count, p.CountOf = 0, 0
-	}
-	effect := "the source continues without the missed changes"
-	switch sameKeys := was.OID == t.OID && slices.Equal(was.Key, t.Key); {
-	case r.readsAgain() || p.Reading != nil && !sameKeys:
-		p.Reading, effect = &reading{Again: true}, t.Name+" is read again"
-	case p.Reading != nil && moved && p.Reading.Snapshot != nil:
-		p.Reading.Snapshot = &snapshot{} // its end and its transactions may belong to another log
-	}
-	r.options.Notice("gap", fmt.Sprintf("%s (%s); the gap was accepted, and %s", accepted.what, accepted.kind, effect))
-	return p
+	return r.consumer.resume(t, p, accepted, moved, since)
 }
 
 func (r *reader) currentLayout(ctx context.Context, t *table) (*layout, error) {
-	return r.newLayout(ctx, t, slices.DeleteFunc(slices.Clone(t.Columns), func(c column) bool { return !r.reads(t, c.Name) }))
+	return r.consumer.newLayout(ctx, t, slices.DeleteFunc(slices.Clone(t.Columns), func(c column) bool { return !r.rules.reads(t, c.Name) }))
 }
 
 // follow starts the slot's changes. If the slot still has the last transaction of the job, the changes start with that transaction,
@@ -318,12 +294,12 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, p publi
 		return err
 	}
 	if g := r.slotGap(s); g != nil {
-		return r.suspend(g)
+		return r.consumer.onGap(g)
 	}
 	r.firstConfirmed = s.Confirmed
 	r.decoder = &decoder{
 		tables: map[uint32]*followed{}, relations: map[uint32]*pglogrepl.RelationMessage{}, counts: map[*followed]int64{},
-		at: at, expects: at.Last.Micros != 0 && s.Confirmed <= at.Last.Commit, seeksCommits: r.forSQL(),
+		at: at, expects: at.Last.Micros != 0 && s.Confirmed <= at.Last.Commit,
 	}
 	for _, t := range r.tables {
 		r.decoder.tables[t.OID] = t
@@ -345,8 +321,8 @@ func (r *reader) setHorizon(ctx context.Context) error {
 // diverge handles a log that differs from the one that the job has read, or that cannot be decoded. The slot shows that only after the
 // reader has connected, so an acceptance is used for another connection.
 func (r *reader) diverge(g *gap) error {
-	if !r.mayDiverge && !r.forSQL() {
-		return r.suspend(g)
+	if !r.mayDiverge && !r.acceptsAll {
+		return r.consumer.onGap(g)
 	}
 	r.diverged, r.accepts = g, true
 	return errDiverged
@@ -355,7 +331,7 @@ func (r *reader) diverge(g *gap) error {
 // warn points out settings with which the slot can harm the database (P5), and those that the user may not expect.
 func (r *reader) warn(s server) {
 	for _, t := range r.tables {
-		r.noticeMixedIdentity(t.table)
+		r.consumer.noteTable(t.table)
 	}
 	if s.Unlimited {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+

@@ -29,7 +29,7 @@ const typeQuery = `WITH RECURSIVE walk (type, depth, is_array) AS (
 	FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd' OR typoutput = 'array_out'::regproc AND typdelim = ',' AND NOT is_array)
 SELECT type::int8 AS oid, is_array AS array FROM walk ORDER BY depth DESC LIMIT 1`
 
-func (r *reader) typeOf(ctx context.Context, oid uint32) (valueType, error) {
+func (r *programConsumer) typeOf(ctx context.Context, oid uint32) (valueType, error) {
 	t, known := r.types[oid]
 	if known {
 		return t, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 )
 
 // insertsSuffix ends the name of the publication for tables without a replica identity. That publication has no updates and deletes,
@@ -15,27 +14,14 @@ const insertsSuffix = "_inserts"
 type share struct {
 	*config
 	tables []*table
-}
-
-// `shares` divides tables among the source's publications. A program has one publication, and a SQL job has two, of which one may be empty.
-func (c *config) shares(tables []*table) []share {
-	if !c.forSQL() {
-		return []share{{c, tables}}
-	}
-	inserts := *c
-	inserts.name += insertsSuffix
-	inserts.Publication = ""
-	inserts.publishesInserts = true
-	return []share{
-		{c, slices.DeleteFunc(slices.Clone(tables), (*table).insertsOnly)},
-		{&inserts, slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !t.insertsOnly() })},
-	}
+	// `exact` is set if the publication must lose all other tables.
+	exact bool
 }
 
 // eachPublication calls `get` for each publication that has tables, and combines the results into one.
 func (c *config) eachPublication(tables []*table, get func(share) (publication, error)) (publication, error) {
 	all := publication{Members: map[uint32]member{}}
-	for _, s := range c.shares(tables) {
+	for _, s := range c.rules.shares(tables) {
 		if len(s.tables) == 0 {
 			continue
 		}
@@ -56,8 +42,8 @@ WHERE pubname = $1 AND prrelid <> ALL ($2::oid[]) AND pg_has_role(pubowner, 'USA
 
 // prunePublications takes the tables that a SQL job no longer reads out of its own publications. Nothing watches their replica identity.
 func (c *config) prunePublications(ctx context.Context, db *session, tables []*table) error {
-	for _, s := range c.shares(tables) {
-		if !c.forSQL() || s.Publication == s.name {
+	for _, s := range c.rules.shares(tables) {
+		if !s.exact || s.Publication == s.name {
 			continue
 		}
 		var row struct{ Surplus string }

@@ -1,0 +1,89 @@
+package pgsource
+
+import (
+	"context"
+	"time"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/backoff"
+)
+
+// sqlConsumer emits the tuples and statuses of a SQL job, and heals gaps by reading tables again.
+type sqlConsumer struct {
+	*reader
+	rules  *sqlRules
+	scan   scan
+	status status
+}
+
+// newConsumer implements `rules`.
+func (c *sqlRules) newConsumer(r *reader) consumer {
+	r.acceptsAll = true
+	return &sqlConsumer{reader: r, rules: c}
+}
+
+// poll implements pacer.
+func (r *sqlConsumer) poll(ctx context.Context, b *source.Batch, limit int) error {
+	defer r.emitStatus(b)
+	err := r.unpublish(ctx, r.advance(ctx, b, limit))
+	if err != nil && ctx.Err() == nil && r.heals(err) {
+		return nil
+	}
+	return r.endPoll(ctx, err)
+}
+
+// advance does the next piece of work, and checks the catalog if that is due. It leaves room for the status.
+func (r *sqlConsumer) advance(ctx context.Context, b *source.Batch, limit int) (err error) {
+	switch s := &r.status; {
+	case s.op == 0: // connecting may take long, so a status comes first
+		return nil
+	case r.db != nil && r.emitClear(b):
+		return nil
+	case !s.unseenSince.IsZero(): // further changes could keep the check from ever seeing all commits
+		err = backoff.Sleep(ctx, min(time.Since(s.unseenSince)+time.Millisecond, pollWait))
+	case r.scan.rows != nil:
+		err = r.emitScan(ctx, b, max(limit-1, 1))
+	default:
+		epoch := r.state.Epoch
+		err = r.step(ctx, b, max(limit-1, 1))
+		if r.state.Epoch != epoch { // those transactions may belong to another log
+			s.unseen = nil
+		}
+	}
+	if err != nil || !r.isVerifyDue(b) {
+		return err
+	}
+	return r.verify(ctx)
+}
+
+// readTable implements pacer.
+func (r *sqlConsumer) readTable(ctx context.Context, t *followed) error {
+	if len(t.Key) == 0 {
+		return r.beginScan(ctx, t)
+	}
+	return r.readChunk(ctx, t)
+}
+
+// receive implements pacer.
+func (r *sqlConsumer) receive(ctx context.Context, limit int, until lsn) (ready bool, _ error) {
+	stopped, err := r.keepStop(ctx)
+	if err == nil && !stopped {
+		r.decoder.seeksCommits = true
+		err = r.receiveChanges(ctx, limit, until)
+	}
+	return !r.status.doubts, err
+}
+
+// reset implements pacer.
+func (r *sqlConsumer) reset() {
+	r.scan.close()
+	r.status = status{op: r.status.op, text: r.status.text, unseen: r.status.unseen}
+}
+
+// checkDefinitions implements gapHandler.
+func (r *sqlConsumer) checkDefinitions(ctx context.Context) error {
+	return r.rules.checkViews(ctx, r.db)
+}
+
+// noteTable implements gapHandler. A SQL job has no advice to give.
+func (*sqlConsumer) noteTable(*table) {}

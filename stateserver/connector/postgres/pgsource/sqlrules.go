@@ -1,0 +1,82 @@
+package pgsource
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+// sqlRules implements `rules` for the source of a SQL job.
+type sqlRules struct {
+	*config
+	// `plans` has the job's tables, by their names in spec.Topics.
+	plans map[string]*planned
+	// `views` has the digests of the views that the job has inlined, by their names.
+	views map[string]string
+}
+
+// newSQLRules takes the tables from the plan of a SQL job, and refuses the properties that would hide changes from that job.
+func newSQLRules(c *config, plan *planv1.Source) (*sqlRules, error) {
+	hides := slices.Contains([]string{c.OnUpdate, c.OnDelete, c.OnTruncate}, ignore) || c.AfterGap == "continue" || len(c.Excluded) > 0
+	if hides || c.Mode != modeInitial || c.Emit == emitInserts {
+		return nil, errors.New("a SQL job needs all rows and all changes of its tables; remove the options scan.startup.mode, emit, " +
+			"exclude-columns, on-update, on-delete, on-truncate and after-gap")
+	}
+	s := &sqlRules{config: c, plans: map[string]*planned{}, views: plan.GetViews()}
+	c.spec.Topics = nil
+	for i, relation := range plan.GetRelations() {
+		name := postgres.QualifiedName(relation.Schema, relation.Name)
+		s.plans[name] = &planned{relation, i}
+		c.spec.Topics = append(c.spec.Topics, name)
+	}
+	return s, nil
+}
+
+func (*sqlRules) intervalStyle() string { return "postgres" }
+
+// checkSettings implements `rules`.
+func (c *sqlRules) checkSettings(s server) error {
+	switch {
+	case s.Encoding != "UTF8":
+		return needsUser("%s has the encoding %s, in which text has another order and other lengths; a SQL job needs a database with the "+
+			"encoding UTF8, but a program can read this one", c.database.Place(), s.Encoding)
+	case s.WALLevel != "logical":
+		return needsUser("%s", c.needsLogical(s))
+	}
+	return nil
+}
+
+// `reads` implements `rules`. A table has no plan until the planner has chosen its columns.
+func (*sqlRules) reads(t *table, column string) bool { return t.plan != nil && t.plan.uses(column) }
+
+// `shares` implements `rules`. A SQL job has two publications, of which one may be empty.
+func (c *sqlRules) shares(tables []*table) []share {
+	inserts := *c.config
+	inserts.name += insertsSuffix
+	inserts.Publication = ""
+	inserts.publishesInserts = true
+	return []share{
+		{c.config, slices.DeleteFunc(slices.Clone(tables), (*table).insertsOnly), true},
+		{&inserts, slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !t.insertsOnly() }), true},
+	}
+}
+
+// checkSlot refuses a server that has no room for the source's slot. A slot whose name begins with the source's name may be reused.
+func (c *sqlRules) checkSlot(ctx context.Context, db *session) error {
+	if c.Slot != "" {
+		found, err := c.readSlot(ctx, db)
+		if err != nil {
+			return err
+		}
+		return c.checkGivenSlot(found)
+	}
+	var slots struct{ Exhausted bool }
+	const sql = `SELECT count(*) >= current_setting('max_replication_slots')::int AS exhausted FROM pg_replication_slots WHERE NOT starts_with(slot_name, $1)`
+	if err := db.get(ctx, &slots, sql, c.name); err != nil || !slots.Exhausted {
+		return err
+	}
+	return c.noFreeSlot()
+}
