@@ -202,6 +202,8 @@ func (m *Machine) apply(index uint64, cmd *internalv1.Command) (*internalv1.Comm
 		return m.applyRescale(index, c.RescaleJob), nil
 	case *internalv1.Command_SetRules:
 		return m.applySetRules(c.SetRules), nil
+	case *internalv1.Command_RecordQuietRange:
+		return m.applyRecordQuietRange(c.RecordQuietRange), nil
 	case *internalv1.Command_SetQuota:
 		return m.applySetQuota(c.SetQuota), nil
 	case *internalv1.Command_SetClusterVersion:

@@ -1,10 +1,13 @@
 package coordinator
 
 import (
+	"fmt"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -21,6 +24,8 @@ type SlotHolder struct {
 	Released bool
 	// Idle is set if the job has run and does not run now. Otherwise its sources create a missing slot, or suspend the job.
 	Idle bool
+	// Stopped is set if the job has ended with its state, and the cluster takes RecordQuietRange for it.
+	Stopped bool
 }
 
 func holdsSlot(o *holdfastv1.Operator) bool { return o.GetSource().GetTraits().GetHoldsSlot() }
@@ -40,6 +45,7 @@ func (view *View) SlotHolders() (out []SlotHolder) {
 		}
 		h := SlotHolder{JobID: j.JobId, JobName: j.Spec.Name, Released: Ended(j.Status) && !view.stateNeeded(j)}
 		h.Idle = j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || j.LatestCompleted != 0 && !AnyRuns(j)
+		h.Stopped = !h.Released && view.Has(feature.QuietRanges) && view.allEnded(h.JobName)
 		for _, o := range j.Spec.Operators {
 			if holdsSlot(o) {
 				h.Sources = append(h.Sources, proto.CloneOf(o))
@@ -54,4 +60,32 @@ func (view *View) SlotHolders() (out []SlotHolder) {
 		}
 	}
 	return out
+}
+
+func (view *View) allEnded(name string) bool {
+	return !slices.ContainsFunc(view.jobs, func(j jobState) bool { return j.Spec.Name == name && !Ended(j.Status) })
+}
+
+// applyRecordQuietRange takes a range only while no job of the name runs, so every later reader of the slot knows of that range.
+func (m *Machine) applyRecordQuietRange(c *internalv1.RecordQuietRange) *internalv1.CommandResult {
+	j := m.byID[c.JobId]
+	if j == nil || !m.allEnded(j.Spec.Name) {
+		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, fmt.Sprintf("no stopped job %q", c.JobId)))
+	}
+	j.QuietRanges = slices.DeleteFunc(j.QuietRanges, func(r *internalv1.QuietRange) bool { return r.OperatorUid == c.OperatorUid })
+	j.QuietRanges = append(j.QuietRanges, &internalv1.QuietRange{OperatorUid: c.OperatorUid, Range: c.Range})
+	m.touch(j)
+	return &internalv1.CommandResult{}
+}
+
+// QuietRange returns the newest range that was recorded for a source of the named job, or "".
+func (view *View) QuietRange(name, uid string) string {
+	for _, j := range slices.Backward(view.jobs) {
+		for _, r := range j.QuietRanges {
+			if j.Spec.Name == name && r.OperatorUid == uid {
+				return r.Range
+			}
+		}
+	}
+	return ""
 }

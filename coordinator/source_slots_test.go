@@ -47,3 +47,23 @@ func TestSlots_GoWithTheLastState(t *testing.T) {
 	l.Must(released("one"))
 	l.slotHolders("two has 1, released false")
 }
+
+// P19.
+func TestSlots_QuietRangeIsRecordedOnlyWhileNoJobRuns(t *testing.T) {
+	quiet := func(text string) *internalv1.Command {
+		c := &internalv1.RecordQuietRange{JobId: "one", OperatorUid: "source", Range: text}
+		return &internalv1.Command{Command: &internalv1.Command_RecordQuietRange{RecordQuietRange: c}}
+	}
+	spec, l := CounterSpec("count"), NewLog(t)
+	l.M.clusterVersion = feature.QuietRanges.Version()
+	l.Must(l.Deploy(spec, "v1", "one"))
+	l.Refused(quiet("early"), holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND)
+	l.Must(cancelKeeping("one"))
+	l.Must(quiet("first"))
+	l.Must(quiet("second"))
+	l.Must(l.Deploy(spec, "v2", "two"))
+	l.Refused(quiet("late"), holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND)
+	if got := l.M.QuietRange(spec.Name, "source"); got != "second" {
+		t.Errorf("the range is %q, want the second one", got)
+	}
+}

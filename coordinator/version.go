@@ -81,6 +81,8 @@ func requiredVersion(c *internalv1.Command) uint32 {
 		return feature.LiveRescale.Version()
 	case *internalv1.Command_SetRules:
 		return feature.AccessRules.Version()
+	case *internalv1.Command_RecordQuietRange:
+		return feature.QuietRanges.Version()
 	case *internalv1.Command_SetQuota:
 		return feature.Quotas.Version()
 	case *internalv1.Command_RecordSink:

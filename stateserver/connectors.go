@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/upstream"
 )
 
 // Connectors returns the sources and sinks of this node.
@@ -33,6 +34,7 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 	}
 	spec.Owner.ClusterID, spec.Owner.JobName = s.node.ClusterID(), job
 	spec.Joins = func(jobID string) connector.Joins { return s.joinsOf(jobID, spec.Owner) }
+	spec.QuietRange = upstream.QuietRangeOf(s.node, spec.Owner)
 	return table.OpenSource(ctx, spec, func() (edition string) {
 		s.node.Read(func(view *coordinator.View, _ *keyed.Store) { edition = view.DefaultsOf(job, spec.Owner.OperatorUID) })
 		return edition

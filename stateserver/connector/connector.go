@@ -28,6 +28,8 @@ type Spec struct {
 	Owner Owner
 	// Joins returns the source's part in the table joins of the job with the given id. It is nil unless the source is opened for a job.
 	Joins func(jobID string) Joins
+	// QuietRange returns the last range that [SlotDrainer.Drain] has recorded for the source, or "". It may be nil.
+	QuietRange func() string
 	// SQL is the operator of the source, or the gate of the sink, in the plan of a SQL job. It is set only for Open and Probe, and is nil
 	// for a program.
 	SQL *planv1.Operator
@@ -161,3 +163,10 @@ var ErrNoSlot = errors.New("the slot does not exist")
 
 // ErrSlotStays means that a slot was not dropped, and that retrying will not help.
 var ErrSlotStays = errors.New("the replication slot stays")
+
+// SlotDrainer is a [SlotHolder] that can advance the slot of a stopped job.
+type SlotDrainer interface {
+	// Drain moves the slot past log that has no changes for the source. It first passes that range to `record`, and moves nothing if
+	// `record` fails.
+	Drain(ctx context.Context, spec Spec, env *Env, record func(quietRange string) error) error
+}

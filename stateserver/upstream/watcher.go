@@ -47,8 +47,8 @@ type Watcher struct {
 }
 
 type visit struct {
-	running, released, idle bool
-	next                    time.Time
+	running, released, idle, stopped bool
+	next                             time.Time
 	// `failure` is the last error of a release that was logged. releasedAt is when this leader first tried the release.
 	failure    string
 	releasedAt time.Time
@@ -104,7 +104,8 @@ func (w *Watcher) due(holders []coordinator.SlotHolder) (out []coordinator.SlotH
 		if !h.Released || v.releasedAt.IsZero() {
 			v.releasedAt = time.Now()
 		}
-		if !v.running && (time.Now().After(v.next) || v.released != h.Released || v.idle != h.Idle) {
+		if !v.running && (time.Now().After(v.next) || v.released != h.Released || v.idle != h.Idle || v.stopped != h.Stopped) {
+			v.stopped = h.Stopped
 			v.running, v.released, v.idle, out = true, h.Released, h.Idle, append(out, h)
 		}
 	}
@@ -122,6 +123,9 @@ func (w *Watcher) visit(ctx context.Context, h coordinator.SlotHolder) {
 	}
 	measured := map[string]*holdfastv1.ReplicationSlot{}
 	for i := 0; i < len(h.Sources) && (!h.Released || err != nil); i++ {
+		if h.Stopped {
+			w.drain(ctx, h, h.Sources[i])
+		}
 		measured[h.Sources[i].Uid] = w.measure(ctx, h, h.Sources[i])
 	}
 	w.mu.Lock()

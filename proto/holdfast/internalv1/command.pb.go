@@ -67,6 +67,7 @@ type Command struct {
 	//	*Command_RescaleJob
 	//	*Command_SetRules
 	//	*Command_SetQuota
+	//	*Command_RecordQuietRange
 	Command       isCommand_Command `protobuf_oneof:"command"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -460,6 +461,15 @@ func (x *Command) GetSetQuota() *SetQuota {
 	return nil
 }
 
+func (x *Command) GetRecordQuietRange() *RecordQuietRange {
+	if x != nil {
+		if x, ok := x.Command.(*Command_RecordQuietRange); ok {
+			return x.RecordQuietRange
+		}
+	}
+	return nil
+}
+
 type isCommand_Command interface {
 	isCommand_Command()
 }
@@ -620,6 +630,10 @@ type Command_SetQuota struct {
 	SetQuota *SetQuota `protobuf:"bytes,80,opt,name=set_quota,json=setQuota,proto3,oneof"`
 }
 
+type Command_RecordQuietRange struct {
+	RecordQuietRange *RecordQuietRange `protobuf:"bytes,90,opt,name=record_quiet_range,json=recordQuietRange,proto3,oneof"`
+}
+
 func (*Command_Flush) isCommand_Command() {}
 
 func (*Command_Ready) isCommand_Command() {}
@@ -697,6 +711,8 @@ func (*Command_RescaleJob) isCommand_Command() {}
 func (*Command_SetRules) isCommand_Command() {}
 
 func (*Command_SetQuota) isCommand_Command() {}
+
+func (*Command_RecordQuietRange) isCommand_Command() {}
 
 // Flush applies changes of a subtask to the keyed state in the log.
 type Flush struct {
@@ -5046,11 +5062,74 @@ func (x *SetQuota) GetRequestId() string {
 	return ""
 }
 
+// RecordQuietRange notes a range of a database's log in which the source of a stopped job has no changes. The leader then moves the
+// source's replication slot past that range. From cluster version 13 on.
+type RecordQuietRange struct {
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	JobId       string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	OperatorUid string                 `protobuf:"bytes,2,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	// The range in the connector's notation. It replaces the source's earlier one.
+	Range         string `protobuf:"bytes,3,opt,name=range,proto3" json:"range,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecordQuietRange) Reset() {
+	*x = RecordQuietRange{}
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecordQuietRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecordQuietRange) ProtoMessage() {}
+
+func (x *RecordQuietRange) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_command_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecordQuietRange.ProtoReflect.Descriptor instead.
+func (*RecordQuietRange) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *RecordQuietRange) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *RecordQuietRange) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *RecordQuietRange) GetRange() string {
+	if x != nil {
+		return x.Range
+	}
+	return ""
+}
+
 var File_holdfast_internal_v1_command_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/quota.proto\"\xc5\x15\n" +
+	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/quota.proto\"\x9d\x16\n" +
 	"\aCommand\x123\n" +
 	"\x05flush\x18\x01 \x01(\v2\x1b.holdfast.internal.v1.FlushH\x00R\x05flush\x123\n" +
 	"\x05ready\x18\x02 \x01(\v2\x1b.holdfast.internal.v1.ReadyH\x00R\x05ready\x126\n" +
@@ -5100,7 +5179,8 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\vrescale_job\x18< \x01(\v2 .holdfast.internal.v1.RescaleJobH\x00R\n" +
 	"rescaleJob\x12=\n" +
 	"\tset_rules\x18F \x01(\v2\x1e.holdfast.internal.v1.SetRulesH\x00R\bsetRules\x12=\n" +
-	"\tset_quota\x18P \x01(\v2\x1e.holdfast.internal.v1.SetQuotaH\x00R\bsetQuotaB\t\n" +
+	"\tset_quota\x18P \x01(\v2\x1e.holdfast.internal.v1.SetQuotaH\x00R\bsetQuota\x12V\n" +
+	"\x12record_quiet_range\x18Z \x01(\v2&.holdfast.internal.v1.RecordQuietRangeH\x00R\x10recordQuietRangeB\t\n" +
 	"\acommand\"\xc5\x01\n" +
 	"\x05Flush\x12\x1d\n" +
 	"\n" +
@@ -5510,7 +5590,11 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x05quota\x18\x01 \x01(\v2\x12.holdfast.v1.QuotaR\x05quota\x12\x14\n" +
 	"\x05clear\x18\x02 \x01(\bR\x05clear\x12\x1d\n" +
 	"\n" +
-	"request_id\x18\x03 \x01(\tR\trequestIdBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
+	"request_id\x18\x03 \x01(\tR\trequestId\"b\n" +
+	"\x10RecordQuietRange\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12!\n" +
+	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x14\n" +
+	"\x05range\x18\x03 \x01(\tR\x05rangeBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
 
 var (
 	file_holdfast_internal_v1_command_proto_rawDescOnce sync.Once
@@ -5524,7 +5608,7 @@ func file_holdfast_internal_v1_command_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_command_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_holdfast_internal_v1_command_proto_msgTypes = make([]protoimpl.MessageInfo, 50)
 var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*Command)(nil),                   // 0: holdfast.internal.v1.Command
 	(*Flush)(nil),                     // 1: holdfast.internal.v1.Flush
@@ -5575,32 +5659,33 @@ var file_holdfast_internal_v1_command_proto_goTypes = []any{
 	(*CommandResult)(nil),             // 46: holdfast.internal.v1.CommandResult
 	(*SetRules)(nil),                  // 47: holdfast.internal.v1.SetRules
 	(*SetQuota)(nil),                  // 48: holdfast.internal.v1.SetQuota
-	(*v1.FlushSection)(nil),           // 49: holdfast.v1.FlushSection
-	(*v1.Position)(nil),               // 50: holdfast.v1.Position
-	(*v1.SubtaskCheckpointTimes)(nil), // 51: holdfast.v1.SubtaskCheckpointTimes
-	(*v1.StateHandle)(nil),            // 52: holdfast.v1.StateHandle
-	(*v1.Error)(nil),                  // 53: holdfast.v1.Error
-	(*v1.KeyType)(nil),                // 54: holdfast.v1.KeyType
-	(*v1.OperatorTotals)(nil),         // 55: holdfast.v1.OperatorTotals
-	(*v1.OutputUnit)(nil),             // 56: holdfast.v1.OutputUnit
-	(*v1.SinkSpec)(nil),               // 57: holdfast.v1.SinkSpec
-	(v1.CheckpointTrigger)(0),         // 58: holdfast.v1.CheckpointTrigger
-	(v1.CheckpointKind)(0),            // 59: holdfast.v1.CheckpointKind
-	(v1.BarrierThen)(0),               // 60: holdfast.v1.BarrierThen
-	(*v1.JobSpec)(nil),                // 61: holdfast.v1.JobSpec
-	(*v1.ParallelismOverride)(nil),    // 62: holdfast.v1.ParallelismOverride
-	(*v1.RestoreFrom)(nil),            // 63: holdfast.v1.RestoreFrom
-	(*v1.SinkSnapshot)(nil),           // 64: holdfast.v1.SinkSnapshot
-	(*v1.ClosedWindows)(nil),          // 65: holdfast.v1.ClosedWindows
-	(*v1.Reading)(nil),                // 66: holdfast.v1.Reading
-	(*v1.ReachedTime)(nil),            // 67: holdfast.v1.ReachedTime
-	(*v1.Split)(nil),                  // 68: holdfast.v1.Split
-	(*v1.CreatedTopic)(nil),           // 69: holdfast.v1.CreatedTopic
-	(v1.FailureClass)(0),              // 70: holdfast.v1.FailureClass
-	(*v1.RecordPlace)(nil),            // 71: holdfast.v1.RecordPlace
-	(v1.JobStatus)(0),                 // 72: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),                  // 73: holdfast.v1.Rules
-	(*v1.Quota)(nil),                  // 74: holdfast.v1.Quota
+	(*RecordQuietRange)(nil),          // 49: holdfast.internal.v1.RecordQuietRange
+	(*v1.FlushSection)(nil),           // 50: holdfast.v1.FlushSection
+	(*v1.Position)(nil),               // 51: holdfast.v1.Position
+	(*v1.SubtaskCheckpointTimes)(nil), // 52: holdfast.v1.SubtaskCheckpointTimes
+	(*v1.StateHandle)(nil),            // 53: holdfast.v1.StateHandle
+	(*v1.Error)(nil),                  // 54: holdfast.v1.Error
+	(*v1.KeyType)(nil),                // 55: holdfast.v1.KeyType
+	(*v1.OperatorTotals)(nil),         // 56: holdfast.v1.OperatorTotals
+	(*v1.OutputUnit)(nil),             // 57: holdfast.v1.OutputUnit
+	(*v1.SinkSpec)(nil),               // 58: holdfast.v1.SinkSpec
+	(v1.CheckpointTrigger)(0),         // 59: holdfast.v1.CheckpointTrigger
+	(v1.CheckpointKind)(0),            // 60: holdfast.v1.CheckpointKind
+	(v1.BarrierThen)(0),               // 61: holdfast.v1.BarrierThen
+	(*v1.JobSpec)(nil),                // 62: holdfast.v1.JobSpec
+	(*v1.ParallelismOverride)(nil),    // 63: holdfast.v1.ParallelismOverride
+	(*v1.RestoreFrom)(nil),            // 64: holdfast.v1.RestoreFrom
+	(*v1.SinkSnapshot)(nil),           // 65: holdfast.v1.SinkSnapshot
+	(*v1.ClosedWindows)(nil),          // 66: holdfast.v1.ClosedWindows
+	(*v1.Reading)(nil),                // 67: holdfast.v1.Reading
+	(*v1.ReachedTime)(nil),            // 68: holdfast.v1.ReachedTime
+	(*v1.Split)(nil),                  // 69: holdfast.v1.Split
+	(*v1.CreatedTopic)(nil),           // 70: holdfast.v1.CreatedTopic
+	(v1.FailureClass)(0),              // 71: holdfast.v1.FailureClass
+	(*v1.RecordPlace)(nil),            // 72: holdfast.v1.RecordPlace
+	(v1.JobStatus)(0),                 // 73: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),                  // 74: holdfast.v1.Rules
+	(*v1.Quota)(nil),                  // 75: holdfast.v1.Quota
 }
 var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	1,   // 0: holdfast.internal.v1.Command.flush:type_name -> holdfast.internal.v1.Flush
@@ -5642,75 +5727,76 @@ var file_holdfast_internal_v1_command_proto_depIdxs = []int32{
 	27,  // 36: holdfast.internal.v1.Command.rescale_job:type_name -> holdfast.internal.v1.RescaleJob
 	47,  // 37: holdfast.internal.v1.Command.set_rules:type_name -> holdfast.internal.v1.SetRules
 	48,  // 38: holdfast.internal.v1.Command.set_quota:type_name -> holdfast.internal.v1.SetQuota
-	49,  // 39: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	50,  // 40: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
-	51,  // 41: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	52,  // 42: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
-	53,  // 43: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
-	54,  // 44: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
-	55,  // 45: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
-	50,  // 46: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
-	52,  // 47: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
-	51,  // 48: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	54,  // 49: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
-	55,  // 50: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
-	4,   // 51: holdfast.internal.v1.AckCheckpoint.runs:type_name -> holdfast.internal.v1.HandleRun
-	52,  // 52: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
-	7,   // 53: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	52,  // 54: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
-	9,   // 55: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
-	53,  // 56: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
-	56,  // 57: holdfast.internal.v1.RecordSink.packed:type_name -> holdfast.v1.OutputUnit
-	57,  // 58: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
-	49,  // 59: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
-	53,  // 60: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
-	53,  // 61: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
-	50,  // 62: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
-	52,  // 63: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
-	55,  // 64: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
-	20,  // 65: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
-	58,  // 66: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	59,  // 67: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	60,  // 68: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
-	53,  // 69: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
-	61,  // 70: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
-	33,  // 71: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
-	53,  // 72: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
-	53,  // 73: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
-	53,  // 74: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
-	62,  // 75: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
-	53,  // 76: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
-	50,  // 77: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
-	63,  // 78: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
-	35,  // 79: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
-	64,  // 80: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
-	54,  // 81: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
-	34,  // 82: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
-	55,  // 83: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
-	65,  // 84: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	66,  // 85: holdfast.internal.v1.Restore.readings:type_name -> holdfast.v1.Reading
-	67,  // 86: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
-	50,  // 87: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
-	50,  // 88: holdfast.internal.v1.RestorePositions.stops:type_name -> holdfast.v1.Position
-	68,  // 89: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
-	53,  // 90: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
-	69,  // 91: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
-	70,  // 92: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
-	53,  // 93: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
-	71,  // 94: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	53,  // 95: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
-	71,  // 96: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	41,  // 97: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
-	71,  // 98: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
-	53,  // 99: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
-	72,  // 100: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
-	73,  // 101: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
-	74,  // 102: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
-	103, // [103:103] is the sub-list for method output_type
-	103, // [103:103] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	49,  // 39: holdfast.internal.v1.Command.record_quiet_range:type_name -> holdfast.internal.v1.RecordQuietRange
+	50,  // 40: holdfast.internal.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	51,  // 41: holdfast.internal.v1.Ready.positions:type_name -> holdfast.v1.Position
+	52,  // 42: holdfast.internal.v1.Ready.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	53,  // 43: holdfast.internal.v1.Ready.handles:type_name -> holdfast.v1.StateHandle
+	54,  // 44: holdfast.internal.v1.Ready.declined:type_name -> holdfast.v1.Error
+	55,  // 45: holdfast.internal.v1.Ready.key_types:type_name -> holdfast.v1.KeyType
+	56,  // 46: holdfast.internal.v1.Ready.totals:type_name -> holdfast.v1.OperatorTotals
+	51,  // 47: holdfast.internal.v1.AckCheckpoint.positions:type_name -> holdfast.v1.Position
+	53,  // 48: holdfast.internal.v1.AckCheckpoint.handles:type_name -> holdfast.v1.StateHandle
+	52,  // 49: holdfast.internal.v1.AckCheckpoint.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	55,  // 50: holdfast.internal.v1.AckCheckpoint.key_types:type_name -> holdfast.v1.KeyType
+	56,  // 51: holdfast.internal.v1.AckCheckpoint.totals:type_name -> holdfast.v1.OperatorTotals
+	4,   // 52: holdfast.internal.v1.AckCheckpoint.runs:type_name -> holdfast.internal.v1.HandleRun
+	53,  // 53: holdfast.internal.v1.AckPart.handles:type_name -> holdfast.v1.StateHandle
+	7,   // 54: holdfast.internal.v1.AckOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	53,  // 55: holdfast.internal.v1.SinkOutputHandle.content:type_name -> holdfast.v1.StateHandle
+	9,   // 56: holdfast.internal.v1.AssignPublishers.targets:type_name -> holdfast.internal.v1.PublisherTarget
+	54,  // 57: holdfast.internal.v1.RecordSink.problem:type_name -> holdfast.v1.Error
+	57,  // 58: holdfast.internal.v1.RecordSink.packed:type_name -> holdfast.v1.OutputUnit
+	58,  // 59: holdfast.internal.v1.RedirectSink.spec:type_name -> holdfast.v1.SinkSpec
+	50,  // 60: holdfast.internal.v1.LoadState.sections:type_name -> holdfast.v1.FlushSection
+	54,  // 61: holdfast.internal.v1.RecordExport.error:type_name -> holdfast.v1.Error
+	54,  // 62: holdfast.internal.v1.LoseHost.error:type_name -> holdfast.v1.Error
+	51,  // 63: holdfast.internal.v1.Finish.positions:type_name -> holdfast.v1.Position
+	53,  // 64: holdfast.internal.v1.Finish.handles:type_name -> holdfast.v1.StateHandle
+	56,  // 65: holdfast.internal.v1.Finish.totals:type_name -> holdfast.v1.OperatorTotals
+	20,  // 66: holdfast.internal.v1.Assign.targets:type_name -> holdfast.internal.v1.AssignTarget
+	59,  // 67: holdfast.internal.v1.BeginCheckpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	60,  // 68: holdfast.internal.v1.BeginCheckpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	61,  // 69: holdfast.internal.v1.BeginCheckpoint.then:type_name -> holdfast.v1.BarrierThen
+	54,  // 70: holdfast.internal.v1.AbortCheckpoint.reason:type_name -> holdfast.v1.Error
+	62,  // 71: holdfast.internal.v1.SubmitJob.spec:type_name -> holdfast.v1.JobSpec
+	33,  // 72: holdfast.internal.v1.SubmitJob.restore:type_name -> holdfast.internal.v1.Restore
+	54,  // 73: holdfast.internal.v1.SubmitJob.unfit:type_name -> holdfast.v1.Error
+	54,  // 74: holdfast.internal.v1.SubmitJob.no_take_over:type_name -> holdfast.v1.Error
+	54,  // 75: holdfast.internal.v1.Rollback.reason:type_name -> holdfast.v1.Error
+	63,  // 76: holdfast.internal.v1.RescaleJob.overrides:type_name -> holdfast.v1.ParallelismOverride
+	54,  // 77: holdfast.internal.v1.GiveUpCandidate.reason:type_name -> holdfast.v1.Error
+	51,  // 78: holdfast.internal.v1.SeekSource.positions:type_name -> holdfast.v1.Position
+	64,  // 79: holdfast.internal.v1.Restore.from:type_name -> holdfast.v1.RestoreFrom
+	35,  // 80: holdfast.internal.v1.Restore.positions:type_name -> holdfast.internal.v1.RestorePositions
+	65,  // 81: holdfast.internal.v1.Restore.sinks:type_name -> holdfast.v1.SinkSnapshot
+	55,  // 82: holdfast.internal.v1.Restore.key_types:type_name -> holdfast.v1.KeyType
+	34,  // 83: holdfast.internal.v1.Restore.times:type_name -> holdfast.internal.v1.RestoredTime
+	56,  // 84: holdfast.internal.v1.Restore.totals:type_name -> holdfast.v1.OperatorTotals
+	66,  // 85: holdfast.internal.v1.Restore.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	67,  // 86: holdfast.internal.v1.Restore.readings:type_name -> holdfast.v1.Reading
+	68,  // 87: holdfast.internal.v1.RestoredTime.reached:type_name -> holdfast.v1.ReachedTime
+	51,  // 88: holdfast.internal.v1.RestorePositions.positions:type_name -> holdfast.v1.Position
+	51,  // 89: holdfast.internal.v1.RestorePositions.stops:type_name -> holdfast.v1.Position
+	69,  // 90: holdfast.internal.v1.RecordSplits.splits:type_name -> holdfast.v1.Split
+	54,  // 91: holdfast.internal.v1.RecordSplits.error:type_name -> holdfast.v1.Error
+	70,  // 92: holdfast.internal.v1.RecordSplits.created_topics:type_name -> holdfast.v1.CreatedTopic
+	71,  // 93: holdfast.internal.v1.FailSubtask.failure_class:type_name -> holdfast.v1.FailureClass
+	54,  // 94: holdfast.internal.v1.FailSubtask.error:type_name -> holdfast.v1.Error
+	72,  // 95: holdfast.internal.v1.FailSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	54,  // 96: holdfast.internal.v1.LoseSubtask.error:type_name -> holdfast.v1.Error
+	72,  // 97: holdfast.internal.v1.LoseSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	41,  // 98: holdfast.internal.v1.LoseSubtask.others:type_name -> holdfast.internal.v1.LostSubtask
+	72,  // 99: holdfast.internal.v1.LostSubtask.in_hand:type_name -> holdfast.v1.RecordPlace
+	54,  // 100: holdfast.internal.v1.CommandResult.error:type_name -> holdfast.v1.Error
+	73,  // 101: holdfast.internal.v1.CommandResult.job_status:type_name -> holdfast.v1.JobStatus
+	74,  // 102: holdfast.internal.v1.SetRules.rules:type_name -> holdfast.v1.Rules
+	75,  // 103: holdfast.internal.v1.SetQuota.quota:type_name -> holdfast.v1.Quota
+	104, // [104:104] is the sub-list for method output_type
+	104, // [104:104] is the sub-list for method input_type
+	104, // [104:104] is the sub-list for extension type_name
+	104, // [104:104] is the sub-list for extension extendee
+	0,   // [0:104] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_command_proto_init() }
@@ -5758,6 +5844,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 		(*Command_RescaleJob)(nil),
 		(*Command_SetRules)(nil),
 		(*Command_SetQuota)(nil),
+		(*Command_RecordQuietRange)(nil),
 	}
 	file_holdfast_internal_v1_command_proto_msgTypes[7].OneofWrappers = []any{}
 	file_holdfast_internal_v1_command_proto_msgTypes[10].OneofWrappers = []any{
@@ -5776,7 +5863,7 @@ func file_holdfast_internal_v1_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_command_proto_rawDesc), len(file_holdfast_internal_v1_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   49,
+			NumMessages:   50,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -430,6 +430,8 @@ type Job struct {
 	CreatedTopics []*v1.CreatedTopic `protobuf:"bytes,103,rep,name=created_topics,json=createdTopics,proto3" json:"created_topics,omitempty"`
 	// The replication slots of the job's sources have been dropped, or belong to another job now. From cluster version 11 on.
 	SlotsReleased bool `protobuf:"varint,104,opt,name=slots_released,json=slotsReleased,proto3" json:"slots_released,omitempty"`
+	// The last RecordQuietRange of each source. From cluster version 13 on.
+	QuietRanges []*QuietRange `protobuf:"bytes,105,rep,name=quiet_ranges,json=quietRanges,proto3" json:"quiet_ranges,omitempty"`
 	// The job's owner, as in JobDescription. From cluster version 8 on.
 	Owner string `protobuf:"bytes,120,opt,name=owner,proto3" json:"owner,omitempty"`
 	// From cluster version 8 on: hosts that were lost since the job last made progress.
@@ -958,6 +960,13 @@ func (x *Job) GetSlotsReleased() bool {
 		return x.SlotsReleased
 	}
 	return false
+}
+
+func (x *Job) GetQuietRanges() []*QuietRange {
+	if x != nil {
+		return x.QuietRanges
+	}
+	return nil
 }
 
 func (x *Job) GetOwner() string {
@@ -2493,6 +2502,59 @@ func (x *LostHosts) GetCheckpointed() bool {
 	return false
 }
 
+// QuietRange is a range of a database's log in which a source has no changes.
+type QuietRange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	OperatorUid   string                 `protobuf:"bytes,1,opt,name=operator_uid,json=operatorUid,proto3" json:"operator_uid,omitempty"`
+	Range         string                 `protobuf:"bytes,2,opt,name=range,proto3" json:"range,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *QuietRange) Reset() {
+	*x = QuietRange{}
+	mi := &file_holdfast_internal_v1_record_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *QuietRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*QuietRange) ProtoMessage() {}
+
+func (x *QuietRange) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_record_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use QuietRange.ProtoReflect.Descriptor instead.
+func (*QuietRange) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_record_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *QuietRange) GetOperatorUid() string {
+	if x != nil {
+		return x.OperatorUid
+	}
+	return ""
+}
+
+func (x *QuietRange) GetRange() string {
+	if x != nil {
+		return x.Range
+	}
+	return ""
+}
+
 var File_holdfast_internal_v1_record_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_record_proto_rawDesc = "" +
@@ -2516,7 +2578,7 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
 	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12*\n" +
-	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xa5\x19\n" +
+	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xea\x19\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2603,7 +2665,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\rdelete_topics\x18e \x01(\bR\fdeleteTopics\x12%\n" +
 	"\x0etopics_settled\x18f \x01(\bR\rtopicsSettled\x12@\n" +
 	"\x0ecreated_topics\x18g \x03(\v2\x19.holdfast.v1.CreatedTopicR\rcreatedTopics\x12%\n" +
-	"\x0eslots_released\x18h \x01(\bR\rslotsReleased\x12\x14\n" +
+	"\x0eslots_released\x18h \x01(\bR\rslotsReleased\x12C\n" +
+	"\fquiet_ranges\x18i \x03(\v2 .holdfast.internal.v1.QuietRangeR\vquietRanges\x12\x14\n" +
 	"\x05owner\x18x \x01(\tR\x05owner\x12>\n" +
 	"\n" +
 	"lost_hosts\x18y \x01(\v2\x1f.holdfast.internal.v1.LostHostsR\tlostHosts\x12/\n" +
@@ -2763,7 +2826,11 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\x05names\x18\x01 \x03(\tR\x05names\x12\x19\n" +
 	"\btimes_ms\x18\x02 \x03(\x03R\atimesMs\x12\x14\n" +
 	"\x05index\x18\x03 \x01(\x04R\x05index\x12\"\n" +
-	"\fcheckpointed\x18\x04 \x01(\bR\fcheckpointedBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
+	"\fcheckpointed\x18\x04 \x01(\bR\fcheckpointed\"E\n" +
+	"\n" +
+	"QuietRange\x12!\n" +
+	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x14\n" +
+	"\x05range\x18\x02 \x01(\tR\x05rangeBFZDgithub.com/holdfast-io/holdfast/proto/holdfast/internalv1;internalv1b\x06proto3"
 
 var (
 	file_holdfast_internal_v1_record_proto_rawDescOnce sync.Once
@@ -2777,7 +2844,7 @@ func file_holdfast_internal_v1_record_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_record_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_holdfast_internal_v1_record_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
 var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(*Record)(nil),                 // 0: holdfast.internal.v1.Record
 	(*EndedName)(nil),              // 1: holdfast.internal.v1.EndedName
@@ -2795,31 +2862,32 @@ var file_holdfast_internal_v1_record_proto_goTypes = []any{
 	(*Node)(nil),                   // 13: holdfast.internal.v1.Node
 	(*Request)(nil),                // 14: holdfast.internal.v1.Request
 	(*LostHosts)(nil),              // 15: holdfast.internal.v1.LostHosts
-	(v1.JobStatus)(0),              // 16: holdfast.v1.JobStatus
-	(*v1.Rules)(nil),               // 17: holdfast.v1.Rules
-	(*v1.Quota)(nil),               // 18: holdfast.v1.Quota
-	(*v1.JobSpec)(nil),             // 19: holdfast.v1.JobSpec
-	(*v1.Error)(nil),               // 20: holdfast.v1.Error
-	(*v1.Checkpoint)(nil),          // 21: holdfast.v1.Checkpoint
-	(*v1.CheckpointCounts)(nil),    // 22: holdfast.v1.CheckpointCounts
-	(*v1.ExceptionRecord)(nil),     // 23: holdfast.v1.ExceptionRecord
-	(*v1.Position)(nil),            // 24: holdfast.v1.Position
-	(*v1.CheckpointSummary)(nil),   // 25: holdfast.v1.CheckpointSummary
-	(*Restore)(nil),                // 26: holdfast.internal.v1.Restore
-	(*v1.ParallelismOverride)(nil), // 27: holdfast.v1.ParallelismOverride
-	(*v1.CreatedTopic)(nil),        // 28: holdfast.v1.CreatedTopic
-	(*v1.Reading)(nil),             // 29: holdfast.v1.Reading
-	(*v1.OperatorTotals)(nil),      // 30: holdfast.v1.OperatorTotals
-	(*v1.SinkSpec)(nil),            // 31: holdfast.v1.SinkSpec
-	(*v1.OutputUnit)(nil),          // 32: holdfast.v1.OutputUnit
-	(*SinkOutputHandle)(nil),       // 33: holdfast.internal.v1.SinkOutputHandle
-	(*v1.StateHandle)(nil),         // 34: holdfast.v1.StateHandle
-	(*v1.Split)(nil),               // 35: holdfast.v1.Split
-	(*v1.StateId)(nil),             // 36: holdfast.v1.StateId
-	(v1.Partitioning)(0),           // 37: holdfast.v1.Partitioning
-	(v1.SubtaskStatus)(0),          // 38: holdfast.v1.SubtaskStatus
-	(*v1.RecordPlace)(nil),         // 39: holdfast.v1.RecordPlace
-	(*CommandResult)(nil),          // 40: holdfast.internal.v1.CommandResult
+	(*QuietRange)(nil),             // 16: holdfast.internal.v1.QuietRange
+	(v1.JobStatus)(0),              // 17: holdfast.v1.JobStatus
+	(*v1.Rules)(nil),               // 18: holdfast.v1.Rules
+	(*v1.Quota)(nil),               // 19: holdfast.v1.Quota
+	(*v1.JobSpec)(nil),             // 20: holdfast.v1.JobSpec
+	(*v1.Error)(nil),               // 21: holdfast.v1.Error
+	(*v1.Checkpoint)(nil),          // 22: holdfast.v1.Checkpoint
+	(*v1.CheckpointCounts)(nil),    // 23: holdfast.v1.CheckpointCounts
+	(*v1.ExceptionRecord)(nil),     // 24: holdfast.v1.ExceptionRecord
+	(*v1.Position)(nil),            // 25: holdfast.v1.Position
+	(*v1.CheckpointSummary)(nil),   // 26: holdfast.v1.CheckpointSummary
+	(*Restore)(nil),                // 27: holdfast.internal.v1.Restore
+	(*v1.ParallelismOverride)(nil), // 28: holdfast.v1.ParallelismOverride
+	(*v1.CreatedTopic)(nil),        // 29: holdfast.v1.CreatedTopic
+	(*v1.Reading)(nil),             // 30: holdfast.v1.Reading
+	(*v1.OperatorTotals)(nil),      // 31: holdfast.v1.OperatorTotals
+	(*v1.SinkSpec)(nil),            // 32: holdfast.v1.SinkSpec
+	(*v1.OutputUnit)(nil),          // 33: holdfast.v1.OutputUnit
+	(*SinkOutputHandle)(nil),       // 34: holdfast.internal.v1.SinkOutputHandle
+	(*v1.StateHandle)(nil),         // 35: holdfast.v1.StateHandle
+	(*v1.Split)(nil),               // 36: holdfast.v1.Split
+	(*v1.StateId)(nil),             // 37: holdfast.v1.StateId
+	(v1.Partitioning)(0),           // 38: holdfast.v1.Partitioning
+	(v1.SubtaskStatus)(0),          // 39: holdfast.v1.SubtaskStatus
+	(*v1.RecordPlace)(nil),         // 40: holdfast.v1.RecordPlace
+	(*CommandResult)(nil),          // 41: holdfast.internal.v1.CommandResult
 }
 var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	2,  // 0: holdfast.internal.v1.Record.meta:type_name -> holdfast.internal.v1.Meta
@@ -2827,57 +2895,58 @@ var file_holdfast_internal_v1_record_proto_depIdxs = []int32{
 	13, // 2: holdfast.internal.v1.Record.node:type_name -> holdfast.internal.v1.Node
 	14, // 3: holdfast.internal.v1.Record.request:type_name -> holdfast.internal.v1.Request
 	1,  // 4: holdfast.internal.v1.Record.ended_name:type_name -> holdfast.internal.v1.EndedName
-	16, // 5: holdfast.internal.v1.EndedName.status:type_name -> holdfast.v1.JobStatus
-	17, // 6: holdfast.internal.v1.Meta.rules:type_name -> holdfast.v1.Rules
-	18, // 7: holdfast.internal.v1.Meta.quotas:type_name -> holdfast.v1.Quota
-	19, // 8: holdfast.internal.v1.Job.spec:type_name -> holdfast.v1.JobSpec
-	16, // 9: holdfast.internal.v1.Job.status:type_name -> holdfast.v1.JobStatus
-	20, // 10: holdfast.internal.v1.Job.reason:type_name -> holdfast.v1.Error
+	17, // 5: holdfast.internal.v1.EndedName.status:type_name -> holdfast.v1.JobStatus
+	18, // 6: holdfast.internal.v1.Meta.rules:type_name -> holdfast.v1.Rules
+	19, // 7: holdfast.internal.v1.Meta.quotas:type_name -> holdfast.v1.Quota
+	20, // 8: holdfast.internal.v1.Job.spec:type_name -> holdfast.v1.JobSpec
+	17, // 9: holdfast.internal.v1.Job.status:type_name -> holdfast.v1.JobStatus
+	21, // 10: holdfast.internal.v1.Job.reason:type_name -> holdfast.v1.Error
 	9,  // 11: holdfast.internal.v1.Job.vertices:type_name -> holdfast.internal.v1.Vertex
-	21, // 12: holdfast.internal.v1.Job.pending:type_name -> holdfast.v1.Checkpoint
-	21, // 13: holdfast.internal.v1.Job.history:type_name -> holdfast.v1.Checkpoint
-	22, // 14: holdfast.internal.v1.Job.counts:type_name -> holdfast.v1.CheckpointCounts
-	23, // 15: holdfast.internal.v1.Job.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	22, // 12: holdfast.internal.v1.Job.pending:type_name -> holdfast.v1.Checkpoint
+	22, // 13: holdfast.internal.v1.Job.history:type_name -> holdfast.v1.Checkpoint
+	23, // 14: holdfast.internal.v1.Job.counts:type_name -> holdfast.v1.CheckpointCounts
+	24, // 15: holdfast.internal.v1.Job.exceptions:type_name -> holdfast.v1.ExceptionRecord
 	8,  // 16: holdfast.internal.v1.Job.restart:type_name -> holdfast.internal.v1.RestartState
-	24, // 17: holdfast.internal.v1.Job.accepted_gaps:type_name -> holdfast.v1.Position
-	25, // 18: holdfast.internal.v1.Job.summary:type_name -> holdfast.v1.CheckpointSummary
-	26, // 19: holdfast.internal.v1.Job.restore:type_name -> holdfast.internal.v1.Restore
+	25, // 17: holdfast.internal.v1.Job.accepted_gaps:type_name -> holdfast.v1.Position
+	26, // 18: holdfast.internal.v1.Job.summary:type_name -> holdfast.v1.CheckpointSummary
+	27, // 19: holdfast.internal.v1.Job.restore:type_name -> holdfast.internal.v1.Restore
 	7,  // 20: holdfast.internal.v1.Job.ack_parts:type_name -> holdfast.internal.v1.AckParts
 	4,  // 21: holdfast.internal.v1.Job.sinks:type_name -> holdfast.internal.v1.Sink
 	6,  // 22: holdfast.internal.v1.Job.acked_outputs:type_name -> holdfast.internal.v1.AckedOutput
-	24, // 23: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
-	27, // 24: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
-	26, // 25: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
-	28, // 26: holdfast.internal.v1.Job.created_topics:type_name -> holdfast.v1.CreatedTopic
-	15, // 27: holdfast.internal.v1.Job.lost_hosts:type_name -> holdfast.internal.v1.LostHosts
-	29, // 28: holdfast.internal.v1.Job.readings:type_name -> holdfast.v1.Reading
-	30, // 29: holdfast.internal.v1.Job.rejected:type_name -> holdfast.v1.OperatorTotals
-	31, // 30: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
-	32, // 31: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
-	5,  // 32: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
-	20, // 33: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
-	31, // 34: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
-	33, // 35: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
-	34, // 36: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
-	35, // 37: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
-	11, // 38: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
-	36, // 39: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
-	10, // 40: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
-	37, // 41: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
-	38, // 42: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
-	20, // 43: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
-	24, // 44: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
-	34, // 45: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
-	12, // 46: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
-	39, // 47: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
-	30, // 48: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
-	39, // 49: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
-	40, // 50: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
-	51, // [51:51] is the sub-list for method output_type
-	51, // [51:51] is the sub-list for method input_type
-	51, // [51:51] is the sub-list for extension type_name
-	51, // [51:51] is the sub-list for extension extendee
-	0,  // [0:51] is the sub-list for field type_name
+	25, // 23: holdfast.internal.v1.Job.sought:type_name -> holdfast.v1.Position
+	28, // 24: holdfast.internal.v1.Job.overrides:type_name -> holdfast.v1.ParallelismOverride
+	27, // 25: holdfast.internal.v1.Job.took_over:type_name -> holdfast.internal.v1.Restore
+	29, // 26: holdfast.internal.v1.Job.created_topics:type_name -> holdfast.v1.CreatedTopic
+	16, // 27: holdfast.internal.v1.Job.quiet_ranges:type_name -> holdfast.internal.v1.QuietRange
+	15, // 28: holdfast.internal.v1.Job.lost_hosts:type_name -> holdfast.internal.v1.LostHosts
+	30, // 29: holdfast.internal.v1.Job.readings:type_name -> holdfast.v1.Reading
+	31, // 30: holdfast.internal.v1.Job.rejected:type_name -> holdfast.v1.OperatorTotals
+	32, // 31: holdfast.internal.v1.Sink.spec:type_name -> holdfast.v1.SinkSpec
+	33, // 32: holdfast.internal.v1.Sink.units:type_name -> holdfast.v1.OutputUnit
+	5,  // 33: holdfast.internal.v1.Sink.kept:type_name -> holdfast.internal.v1.KeptOutput
+	21, // 34: holdfast.internal.v1.Sink.problem:type_name -> holdfast.v1.Error
+	32, // 35: holdfast.internal.v1.Sink.redirected:type_name -> holdfast.v1.SinkSpec
+	34, // 36: holdfast.internal.v1.AckedOutput.outputs:type_name -> holdfast.internal.v1.SinkOutputHandle
+	35, // 37: holdfast.internal.v1.AckParts.handles:type_name -> holdfast.v1.StateHandle
+	36, // 38: holdfast.internal.v1.Vertex.splits:type_name -> holdfast.v1.Split
+	11, // 39: holdfast.internal.v1.Vertex.subtasks:type_name -> holdfast.internal.v1.Subtask
+	37, // 40: holdfast.internal.v1.Vertex.state_ids:type_name -> holdfast.v1.StateId
+	10, // 41: holdfast.internal.v1.Vertex.inputs:type_name -> holdfast.internal.v1.Edge
+	38, // 42: holdfast.internal.v1.Edge.partitioning:type_name -> holdfast.v1.Partitioning
+	39, // 43: holdfast.internal.v1.Subtask.status:type_name -> holdfast.v1.SubtaskStatus
+	21, // 44: holdfast.internal.v1.Subtask.refusal:type_name -> holdfast.v1.Error
+	25, // 45: holdfast.internal.v1.Subtask.finished_positions:type_name -> holdfast.v1.Position
+	35, // 46: holdfast.internal.v1.Subtask.finished_handles:type_name -> holdfast.v1.StateHandle
+	12, // 47: holdfast.internal.v1.Subtask.suspected:type_name -> holdfast.internal.v1.SuspectedRecord
+	40, // 48: holdfast.internal.v1.Subtask.failed_records:type_name -> holdfast.v1.RecordPlace
+	31, // 49: holdfast.internal.v1.Subtask.totals:type_name -> holdfast.v1.OperatorTotals
+	40, // 50: holdfast.internal.v1.SuspectedRecord.record:type_name -> holdfast.v1.RecordPlace
+	41, // 51: holdfast.internal.v1.Request.result:type_name -> holdfast.internal.v1.CommandResult
+	52, // [52:52] is the sub-list for method output_type
+	52, // [52:52] is the sub-list for method input_type
+	52, // [52:52] is the sub-list for extension type_name
+	52, // [52:52] is the sub-list for extension extendee
+	0,  // [0:52] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_record_proto_init() }
@@ -2900,7 +2969,7 @@ func file_holdfast_internal_v1_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_record_proto_rawDesc), len(file_holdfast_internal_v1_record_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   17,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

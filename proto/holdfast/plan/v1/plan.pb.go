@@ -185,6 +185,94 @@ func (Encoding) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{1}
 }
 
+// UseKind says what a Use assumes.
+type UseKind int32
+
+const (
+	UseKind_USE_KIND_UNSPECIFIED UseKind = 0
+	// For arguments of these types, the name means the built-in function or aggregate.
+	UseKind_USE_KIND_FUNCTION UseKind = 1
+	// For operands of these types, the name means the built-in operator.
+	UseKind_USE_KIND_OPERATOR UseKind = 2
+	// The cast from the first type to the second is the built-in one.
+	UseKind_USE_KIND_CAST UseKind = 3
+	// The name means the built-in type.
+	UseKind_USE_KIND_TYPE UseKind = 4
+	// The name means the built-in collation.
+	UseKind_USE_KIND_COLLATION UseKind = 5
+	// The type is grouped and sorted by the built-in operator class.
+	UseKind_USE_KIND_OPERATOR_CLASS UseKind = 6
+	// The named setting has its default value.
+	UseKind_USE_KIND_SETTING UseKind = 7
+	// The name is a label of the enum.
+	UseKind_USE_KIND_LABEL UseKind = 8
+	// The enum has no other labels than those of the type.
+	UseKind_USE_KIND_ALL_LABELS UseKind = 9
+	// The generated column of the relation has the type.
+	UseKind_USE_KIND_GENERATED_COLUMN UseKind = 10
+	// The user may read the column of the relation, which is a view.
+	UseKind_USE_KIND_VIEW_COLUMN UseKind = 11
+)
+
+// Enum value maps for UseKind.
+var (
+	UseKind_name = map[int32]string{
+		0:  "USE_KIND_UNSPECIFIED",
+		1:  "USE_KIND_FUNCTION",
+		2:  "USE_KIND_OPERATOR",
+		3:  "USE_KIND_CAST",
+		4:  "USE_KIND_TYPE",
+		5:  "USE_KIND_COLLATION",
+		6:  "USE_KIND_OPERATOR_CLASS",
+		7:  "USE_KIND_SETTING",
+		8:  "USE_KIND_LABEL",
+		9:  "USE_KIND_ALL_LABELS",
+		10: "USE_KIND_GENERATED_COLUMN",
+		11: "USE_KIND_VIEW_COLUMN",
+	}
+	UseKind_value = map[string]int32{
+		"USE_KIND_UNSPECIFIED":      0,
+		"USE_KIND_FUNCTION":         1,
+		"USE_KIND_OPERATOR":         2,
+		"USE_KIND_CAST":             3,
+		"USE_KIND_TYPE":             4,
+		"USE_KIND_COLLATION":        5,
+		"USE_KIND_OPERATOR_CLASS":   6,
+		"USE_KIND_SETTING":          7,
+		"USE_KIND_LABEL":            8,
+		"USE_KIND_ALL_LABELS":       9,
+		"USE_KIND_GENERATED_COLUMN": 10,
+		"USE_KIND_VIEW_COLUMN":      11,
+	}
+)
+
+func (x UseKind) Enum() *UseKind {
+	p := new(UseKind)
+	*p = x
+	return p
+}
+
+func (x UseKind) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (UseKind) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_plan_v1_plan_proto_enumTypes[2].Descriptor()
+}
+
+func (UseKind) Type() protoreflect.EnumType {
+	return &file_holdfast_plan_v1_plan_proto_enumTypes[2]
+}
+
+func (x UseKind) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use UseKind.Descriptor instead.
+func (UseKind) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{2}
+}
+
 type Ranking int32
 
 const (
@@ -221,11 +309,11 @@ func (x Ranking) String() string {
 }
 
 func (Ranking) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_plan_v1_plan_proto_enumTypes[2].Descriptor()
+	return file_holdfast_plan_v1_plan_proto_enumTypes[3].Descriptor()
 }
 
 func (Ranking) Type() protoreflect.EnumType {
-	return &file_holdfast_plan_v1_plan_proto_enumTypes[2]
+	return &file_holdfast_plan_v1_plan_proto_enumTypes[3]
 }
 
 func (x Ranking) Number() protoreflect.EnumNumber {
@@ -234,7 +322,7 @@ func (x Ranking) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use Ranking.Descriptor instead.
 func (Ranking) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{3}
 }
 
 // TopLayout says how a top stores its rows.
@@ -274,11 +362,11 @@ func (x TopLayout) String() string {
 }
 
 func (TopLayout) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_plan_v1_plan_proto_enumTypes[3].Descriptor()
+	return file_holdfast_plan_v1_plan_proto_enumTypes[4].Descriptor()
 }
 
 func (TopLayout) Type() protoreflect.EnumType {
-	return &file_holdfast_plan_v1_plan_proto_enumTypes[3]
+	return &file_holdfast_plan_v1_plan_proto_enumTypes[4]
 }
 
 func (x TopLayout) Number() protoreflect.EnumNumber {
@@ -287,7 +375,7 @@ func (x TopLayout) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use TopLayout.Descriptor instead.
 func (TopLayout) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{4}
 }
 
 type WindowFunction int32
@@ -350,11 +438,11 @@ func (x WindowFunction) String() string {
 }
 
 func (WindowFunction) Descriptor() protoreflect.EnumDescriptor {
-	return file_holdfast_plan_v1_plan_proto_enumTypes[4].Descriptor()
+	return file_holdfast_plan_v1_plan_proto_enumTypes[5].Descriptor()
 }
 
 func (WindowFunction) Type() protoreflect.EnumType {
-	return &file_holdfast_plan_v1_plan_proto_enumTypes[4]
+	return &file_holdfast_plan_v1_plan_proto_enumTypes[5]
 }
 
 func (x WindowFunction) Number() protoreflect.EnumNumber {
@@ -363,7 +451,7 @@ func (x WindowFunction) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use WindowFunction.Descriptor instead.
 func (WindowFunction) EnumDescriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{5}
 }
 
 // Plan is the graph of a job.
@@ -434,10 +522,12 @@ type Session struct {
 	// As server_version_num, or 0 without a database.
 	ServerVersion uint32 `protobuf:"varint,5,opt,name=server_version,json=serverVersion,proto3" json:"server_version,omitempty"`
 	// Set if extra_float_digits is below 1, and if bytea_output is `escape`. Such values then have another text.
-	RoundsFloats  bool `protobuf:"varint,6,opt,name=rounds_floats,json=roundsFloats,proto3" json:"rounds_floats,omitempty"`
-	EscapesBytes  bool `protobuf:"varint,7,opt,name=escapes_bytes,json=escapesBytes,proto3" json:"escapes_bytes,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	RoundsFloats bool `protobuf:"varint,6,opt,name=rounds_floats,json=roundsFloats,proto3" json:"rounds_floats,omitempty"`
+	EscapesBytes bool `protobuf:"varint,7,opt,name=escapes_bytes,json=escapesBytes,proto3" json:"escapes_bytes,omitempty"`
+	// The usual abbreviations of time zones to which timezone_abbreviations gives another meaning, in lower case.
+	RedefinedZones []string `protobuf:"bytes,8,rep,name=redefined_zones,json=redefinedZones,proto3" json:"redefined_zones,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Session) Reset() {
@@ -517,6 +607,13 @@ func (x *Session) GetEscapesBytes() bool {
 		return x.EscapesBytes
 	}
 	return false
+}
+
+func (x *Session) GetRedefinedZones() []string {
+	if x != nil {
+		return x.RedefinedZones
+	}
+	return nil
 }
 
 // Collation is a row of pg_collation, or the default of a database.
@@ -1504,7 +1601,9 @@ type Source struct {
 	// The views of PostgreSQL that the plan has inlined. Each quoted name, with its schema, maps to the SHA-256 of the definition, in hex.
 	Views map[string]string `protobuf:"bytes,5,rep,name=views,proto3" json:"views,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Set if the source moves event time. It then has one relation, which appends.
-	EventTime     *EventTime `protobuf:"bytes,25,opt,name=event_time,json=eventTime,proto3" json:"event_time,omitempty"`
+	EventTime *EventTime `protobuf:"bytes,25,opt,name=event_time,json=eventTime,proto3" json:"event_time,omitempty"`
+	// What else the plan assumes of a PostgreSQL database. No state depends on it. Unset in plans of release 0.4.0.
+	Assumptions   *Assumptions `protobuf:"bytes,6,opt,name=assumptions,proto3" json:"assumptions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1581,6 +1680,128 @@ func (x *Source) GetEventTime() *EventTime {
 	return nil
 }
 
+func (x *Source) GetAssumptions() *Assumptions {
+	if x != nil {
+		return x.Assumptions
+	}
+	return nil
+}
+
+// Assumptions lists what must stay true of a database, besides its tables and views, for a plan to mean what its query means.
+type Assumptions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Uses          []*Use                 `protobuf:"bytes,1,rep,name=uses,proto3" json:"uses,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Assumptions) Reset() {
+	*x = Assumptions{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Assumptions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Assumptions) ProtoMessage() {}
+
+func (x *Assumptions) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Assumptions.ProtoReflect.Descriptor instead.
+func (*Assumptions) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Assumptions) GetUses() []*Use {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
+}
+
+// Use is a name in a query, with the meaning that the plan has given it.
+type Use struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Kind  UseKind                `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.plan.v1.UseKind" json:"kind,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Types []*Type                `protobuf:"bytes,3,rep,name=types,proto3" json:"types,omitempty"`
+	// The quoted name of a table or view, with its schema.
+	Relation      string `protobuf:"bytes,4,opt,name=relation,proto3" json:"relation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Use) Reset() {
+	*x = Use{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Use) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Use) ProtoMessage() {}
+
+func (x *Use) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Use.ProtoReflect.Descriptor instead.
+func (*Use) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Use) GetKind() UseKind {
+	if x != nil {
+		return x.Kind
+	}
+	return UseKind_USE_KIND_UNSPECIFIED
+}
+
+func (x *Use) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Use) GetTypes() []*Type {
+	if x != nil {
+		return x.Types
+	}
+	return nil
+}
+
+func (x *Use) GetRelation() string {
+	if x != nil {
+		return x.Relation
+	}
+	return ""
+}
+
 // Relation is a table, a topic or a set of files, with only the columns that the job needs.
 type Relation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1603,7 +1824,7 @@ type Relation struct {
 
 func (x *Relation) Reset() {
 	*x = Relation{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1615,7 +1836,7 @@ func (x *Relation) String() string {
 func (*Relation) ProtoMessage() {}
 
 func (x *Relation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1628,7 +1849,7 @@ func (x *Relation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relation.ProtoReflect.Descriptor instead.
 func (*Relation) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Relation) GetSchema() string {
@@ -1696,7 +1917,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1708,7 +1929,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1721,7 +1942,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{16}
 }
 
 // Join emits the columns of the left row, and then those of the right row. Without keys it must be single.
@@ -1739,7 +1960,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1972,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1985,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Join) GetLeft() *JoinSide {
@@ -1808,7 +2029,7 @@ type JoinSide struct {
 
 func (x *JoinSide) Reset() {
 	*x = JoinSide{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1820,7 +2041,7 @@ func (x *JoinSide) String() string {
 func (*JoinSide) ProtoMessage() {}
 
 func (x *JoinSide) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1833,7 +2054,7 @@ func (x *JoinSide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinSide.ProtoReflect.Descriptor instead.
 func (*JoinSide) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *JoinSide) GetWidth() uint32 {
@@ -1867,7 +2088,7 @@ type Lookup struct {
 
 func (x *Lookup) Reset() {
 	*x = Lookup{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1879,7 +2100,7 @@ func (x *Lookup) String() string {
 func (*Lookup) ProtoMessage() {}
 
 func (x *Lookup) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1892,7 +2113,7 @@ func (x *Lookup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lookup.ProtoReflect.Descriptor instead.
 func (*Lookup) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Lookup) GetJoin() *Join {
@@ -1914,7 +2135,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1926,7 +2147,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1939,7 +2160,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Aggregate) GetKeys() []*Type {
@@ -1973,7 +2194,7 @@ type AggregateCall struct {
 
 func (x *AggregateCall) Reset() {
 	*x = AggregateCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1985,7 +2206,7 @@ func (x *AggregateCall) String() string {
 func (*AggregateCall) ProtoMessage() {}
 
 func (x *AggregateCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1998,7 +2219,7 @@ func (x *AggregateCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateCall.ProtoReflect.Descriptor instead.
 func (*AggregateCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *AggregateCall) GetFunction() uint32 {
@@ -2055,7 +2276,7 @@ type SortKey struct {
 
 func (x *SortKey) Reset() {
 	*x = SortKey{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2067,7 +2288,7 @@ func (x *SortKey) String() string {
 func (*SortKey) ProtoMessage() {}
 
 func (x *SortKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2080,7 +2301,7 @@ func (x *SortKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SortKey.ProtoReflect.Descriptor instead.
 func (*SortKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SortKey) GetColumn() uint32 {
@@ -2132,7 +2353,7 @@ type Top struct {
 
 func (x *Top) Reset() {
 	*x = Top{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2144,7 +2365,7 @@ func (x *Top) String() string {
 func (*Top) ProtoMessage() {}
 
 func (x *Top) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2157,7 +2378,7 @@ func (x *Top) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Top.ProtoReflect.Descriptor instead.
 func (*Top) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Top) GetPartition() []*SortKey {
@@ -2231,7 +2452,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2243,7 +2464,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2256,7 +2477,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Window) GetPartition() []*SortKey {
@@ -2303,7 +2524,7 @@ type WindowCall struct {
 
 func (x *WindowCall) Reset() {
 	*x = WindowCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2315,7 +2536,7 @@ func (x *WindowCall) String() string {
 func (*WindowCall) ProtoMessage() {}
 
 func (x *WindowCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2328,7 +2549,7 @@ func (x *WindowCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowCall.ProtoReflect.Descriptor instead.
 func (*WindowCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *WindowCall) GetFunction() WindowFunction {
@@ -2383,7 +2604,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2395,7 +2616,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2408,7 +2629,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Frame) GetRows() bool {
@@ -2461,7 +2682,7 @@ type FrameBound struct {
 
 func (x *FrameBound) Reset() {
 	*x = FrameBound{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2473,7 +2694,7 @@ func (x *FrameBound) String() string {
 func (*FrameBound) ProtoMessage() {}
 
 func (x *FrameBound) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2486,7 +2707,7 @@ func (x *FrameBound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameBound.ProtoReflect.Descriptor instead.
 func (*FrameBound) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *FrameBound) GetDistance() int64 {
@@ -2522,7 +2743,7 @@ type EventTime struct {
 
 func (x *EventTime) Reset() {
 	*x = EventTime{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2534,7 +2755,7 @@ func (x *EventTime) String() string {
 func (*EventTime) ProtoMessage() {}
 
 func (x *EventTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2547,7 +2768,7 @@ func (x *EventTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventTime.ProtoReflect.Descriptor instead.
 func (*EventTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *EventTime) GetTime() *Expr {
@@ -2577,7 +2798,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2589,7 +2810,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2602,7 +2823,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Expiry) GetHorizons() []*Horizon {
@@ -2637,7 +2858,7 @@ type Horizon struct {
 
 func (x *Horizon) Reset() {
 	*x = Horizon{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2649,7 +2870,7 @@ func (x *Horizon) String() string {
 func (*Horizon) ProtoMessage() {}
 
 func (x *Horizon) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2662,7 +2883,7 @@ func (x *Horizon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Horizon.ProtoReflect.Descriptor instead.
 func (*Horizon) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Horizon) GetFloor() *Expr {
@@ -2718,7 +2939,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2730,7 +2951,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2743,7 +2964,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Hop) GetSlide() int64 {
@@ -2774,7 +2995,7 @@ type Sessions struct {
 
 func (x *Sessions) Reset() {
 	*x = Sessions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2786,7 +3007,7 @@ func (x *Sessions) String() string {
 func (*Sessions) ProtoMessage() {}
 
 func (x *Sessions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2799,7 +3020,7 @@ func (x *Sessions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sessions.ProtoReflect.Descriptor instead.
 func (*Sessions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Sessions) GetAggregate() *Aggregate {
@@ -2835,7 +3056,7 @@ type Clock struct {
 
 func (x *Clock) Reset() {
 	*x = Clock{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2847,7 +3068,7 @@ func (x *Clock) String() string {
 func (*Clock) ProtoMessage() {}
 
 func (x *Clock) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2860,7 +3081,7 @@ func (x *Clock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Clock.ProtoReflect.Descriptor instead.
 func (*Clock) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Clock) GetCondition() *Expr {
@@ -2890,7 +3111,7 @@ type ClockComparison struct {
 
 func (x *ClockComparison) Reset() {
 	*x = ClockComparison{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2902,7 +3123,7 @@ func (x *ClockComparison) String() string {
 func (*ClockComparison) ProtoMessage() {}
 
 func (x *ClockComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2915,7 +3136,7 @@ func (x *ClockComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockComparison.ProtoReflect.Descriptor instead.
 func (*ClockComparison) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ClockComparison) GetTime() *Expr {
@@ -2947,7 +3168,7 @@ type Gate struct {
 
 func (x *Gate) Reset() {
 	*x = Gate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2959,7 +3180,7 @@ func (x *Gate) String() string {
 func (*Gate) ProtoMessage() {}
 
 func (x *Gate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2972,7 +3193,7 @@ func (x *Gate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gate.ProtoReflect.Descriptor instead.
 func (*Gate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Gate) GetConnector() *Connector {
@@ -3027,7 +3248,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3039,7 +3260,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3052,7 +3273,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Result) GetSchema() string {
@@ -3118,7 +3339,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x1bholdfast/plan/v1/plan.proto\x12\x10holdfast.plan.v1\"u\n" +
 	"\x04Plan\x128\n" +
 	"\toperators\x18\x01 \x03(\v2\x1a.holdfast.plan.v1.OperatorR\toperators\x123\n" +
-	"\asession\x18\x02 \x01(\v2\x19.holdfast.plan.v1.SessionR\asession\"\x98\x02\n" +
+	"\asession\x18\x02 \x01(\v2\x19.holdfast.plan.v1.SessionR\asession\"\xc1\x02\n" +
 	"\aSession\x12\x1b\n" +
 	"\ttime_zone\x18\x01 \x01(\tR\btimeZone\x12\x1d\n" +
 	"\n" +
@@ -3127,7 +3348,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\tcollation\x18\x04 \x01(\v2\x1b.holdfast.plan.v1.CollationR\tcollation\x12%\n" +
 	"\x0eserver_version\x18\x05 \x01(\rR\rserverVersion\x12#\n" +
 	"\rrounds_floats\x18\x06 \x01(\bR\froundsFloats\x12#\n" +
-	"\rescapes_bytes\x18\a \x01(\bR\fescapesBytes\"\x97\x01\n" +
+	"\rescapes_bytes\x18\a \x01(\bR\fescapesBytes\x12'\n" +
+	"\x0fredefined_zones\x18\b \x03(\tR\x0eredefinedZones\"\x97\x01\n" +
 	"\tCollation\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bprovider\x18\x02 \x01(\tR\bprovider\x12\x18\n" +
@@ -3198,7 +3420,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"properties\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x80\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc1\x03\n" +
 	"\x06Source\x129\n" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x128\n" +
@@ -3206,11 +3428,19 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\abounded\x18\x04 \x01(\bR\abounded\x129\n" +
 	"\x05views\x18\x05 \x03(\v2#.holdfast.plan.v1.Source.ViewsEntryR\x05views\x12:\n" +
 	"\n" +
-	"event_time\x18\x19 \x01(\v2\x1b.holdfast.plan.v1.EventTimeR\teventTime\x1a8\n" +
+	"event_time\x18\x19 \x01(\v2\x1b.holdfast.plan.v1.EventTimeR\teventTime\x12?\n" +
+	"\vassumptions\x18\x06 \x01(\v2\x1d.holdfast.plan.v1.AssumptionsR\vassumptions\x1a8\n" +
 	"\n" +
 	"ViewsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xef\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"8\n" +
+	"\vAssumptions\x12)\n" +
+	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\"\x92\x01\n" +
+	"\x03Use\x12-\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.plan.v1.UseKindR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
+	"\x05types\x18\x03 \x03(\v2\x16.holdfast.plan.v1.TypeR\x05types\x12\x1a\n" +
+	"\brelation\x18\x04 \x01(\tR\brelation\"\xef\x02\n" +
 	"\bRelation\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -3360,7 +3590,21 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x14ENCODING_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fENCODING_TUPLES\x10\x01\x12\x11\n" +
 	"\rENCODING_ROWS\x10\x02\x12\x14\n" +
-	"\x10ENCODING_CHANGES\x10\x03*d\n" +
+	"\x10ENCODING_CHANGES\x10\x03*\xa8\x02\n" +
+	"\aUseKind\x12\x18\n" +
+	"\x14USE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
+	"\x11USE_KIND_FUNCTION\x10\x01\x12\x15\n" +
+	"\x11USE_KIND_OPERATOR\x10\x02\x12\x11\n" +
+	"\rUSE_KIND_CAST\x10\x03\x12\x11\n" +
+	"\rUSE_KIND_TYPE\x10\x04\x12\x16\n" +
+	"\x12USE_KIND_COLLATION\x10\x05\x12\x1b\n" +
+	"\x17USE_KIND_OPERATOR_CLASS\x10\x06\x12\x14\n" +
+	"\x10USE_KIND_SETTING\x10\a\x12\x12\n" +
+	"\x0eUSE_KIND_LABEL\x10\b\x12\x17\n" +
+	"\x13USE_KIND_ALL_LABELS\x10\t\x12\x1d\n" +
+	"\x19USE_KIND_GENERATED_COLUMN\x10\n" +
+	"\x12\x18\n" +
+	"\x14USE_KIND_VIEW_COLUMN\x10\v*d\n" +
 	"\aRanking\x12\x17\n" +
 	"\x13RANKING_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RANKING_ROW_NUMBER\x10\x01\x12\x10\n" +
@@ -3397,137 +3641,144 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 	return file_holdfast_plan_v1_plan_proto_rawDescData
 }
 
-var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),               // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
-	(Ranking)(0),            // 2: holdfast.plan.v1.Ranking
-	(TopLayout)(0),          // 3: holdfast.plan.v1.TopLayout
-	(WindowFunction)(0),     // 4: holdfast.plan.v1.WindowFunction
-	(*Plan)(nil),            // 5: holdfast.plan.v1.Plan
-	(*Session)(nil),         // 6: holdfast.plan.v1.Session
-	(*Collation)(nil),       // 7: holdfast.plan.v1.Collation
-	(*Type)(nil),            // 8: holdfast.plan.v1.Type
-	(*Expr)(nil),            // 9: holdfast.plan.v1.Expr
-	(*Call)(nil),            // 10: holdfast.plan.v1.Call
-	(*Column)(nil),          // 11: holdfast.plan.v1.Column
-	(*Operator)(nil),        // 12: holdfast.plan.v1.Operator
-	(*Input)(nil),           // 13: holdfast.plan.v1.Input
-	(*Step)(nil),            // 14: holdfast.plan.v1.Step
-	(*Row)(nil),             // 15: holdfast.plan.v1.Row
-	(*Connector)(nil),       // 16: holdfast.plan.v1.Connector
-	(*Source)(nil),          // 17: holdfast.plan.v1.Source
-	(*Relation)(nil),        // 18: holdfast.plan.v1.Relation
-	(*Table)(nil),           // 19: holdfast.plan.v1.Table
-	(*Join)(nil),            // 20: holdfast.plan.v1.Join
-	(*JoinSide)(nil),        // 21: holdfast.plan.v1.JoinSide
-	(*Lookup)(nil),          // 22: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),       // 23: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),   // 24: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),         // 25: holdfast.plan.v1.SortKey
-	(*Top)(nil),             // 26: holdfast.plan.v1.Top
-	(*Window)(nil),          // 27: holdfast.plan.v1.Window
-	(*WindowCall)(nil),      // 28: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),           // 29: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),      // 30: holdfast.plan.v1.FrameBound
-	(*EventTime)(nil),       // 31: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),          // 32: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),         // 33: holdfast.plan.v1.Horizon
-	(*Hop)(nil),             // 34: holdfast.plan.v1.Hop
-	(*Sessions)(nil),        // 35: holdfast.plan.v1.Sessions
-	(*Clock)(nil),           // 36: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil), // 37: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),            // 38: holdfast.plan.v1.Gate
-	(*Result)(nil),          // 39: holdfast.plan.v1.Result
-	nil,                     // 40: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 41: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 42: holdfast.plan.v1.Relation.GeneratedEntry
+	(UseKind)(0),            // 2: holdfast.plan.v1.UseKind
+	(Ranking)(0),            // 3: holdfast.plan.v1.Ranking
+	(TopLayout)(0),          // 4: holdfast.plan.v1.TopLayout
+	(WindowFunction)(0),     // 5: holdfast.plan.v1.WindowFunction
+	(*Plan)(nil),            // 6: holdfast.plan.v1.Plan
+	(*Session)(nil),         // 7: holdfast.plan.v1.Session
+	(*Collation)(nil),       // 8: holdfast.plan.v1.Collation
+	(*Type)(nil),            // 9: holdfast.plan.v1.Type
+	(*Expr)(nil),            // 10: holdfast.plan.v1.Expr
+	(*Call)(nil),            // 11: holdfast.plan.v1.Call
+	(*Column)(nil),          // 12: holdfast.plan.v1.Column
+	(*Operator)(nil),        // 13: holdfast.plan.v1.Operator
+	(*Input)(nil),           // 14: holdfast.plan.v1.Input
+	(*Step)(nil),            // 15: holdfast.plan.v1.Step
+	(*Row)(nil),             // 16: holdfast.plan.v1.Row
+	(*Connector)(nil),       // 17: holdfast.plan.v1.Connector
+	(*Source)(nil),          // 18: holdfast.plan.v1.Source
+	(*Assumptions)(nil),     // 19: holdfast.plan.v1.Assumptions
+	(*Use)(nil),             // 20: holdfast.plan.v1.Use
+	(*Relation)(nil),        // 21: holdfast.plan.v1.Relation
+	(*Table)(nil),           // 22: holdfast.plan.v1.Table
+	(*Join)(nil),            // 23: holdfast.plan.v1.Join
+	(*JoinSide)(nil),        // 24: holdfast.plan.v1.JoinSide
+	(*Lookup)(nil),          // 25: holdfast.plan.v1.Lookup
+	(*Aggregate)(nil),       // 26: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),   // 27: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),         // 28: holdfast.plan.v1.SortKey
+	(*Top)(nil),             // 29: holdfast.plan.v1.Top
+	(*Window)(nil),          // 30: holdfast.plan.v1.Window
+	(*WindowCall)(nil),      // 31: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),           // 32: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),      // 33: holdfast.plan.v1.FrameBound
+	(*EventTime)(nil),       // 34: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),          // 35: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),         // 36: holdfast.plan.v1.Horizon
+	(*Hop)(nil),             // 37: holdfast.plan.v1.Hop
+	(*Sessions)(nil),        // 38: holdfast.plan.v1.Sessions
+	(*Clock)(nil),           // 39: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil), // 40: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),            // 41: holdfast.plan.v1.Gate
+	(*Result)(nil),          // 42: holdfast.plan.v1.Result
+	nil,                     // 43: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                     // 44: holdfast.plan.v1.Source.ViewsEntry
+	nil,                     // 45: holdfast.plan.v1.Relation.GeneratedEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
-	12, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
-	6,  // 1: holdfast.plan.v1.Plan.session:type_name -> holdfast.plan.v1.Session
-	7,  // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
+	13, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
+	7,  // 1: holdfast.plan.v1.Plan.session:type_name -> holdfast.plan.v1.Session
+	8,  // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
 	0,  // 3: holdfast.plan.v1.Type.kind:type_name -> holdfast.plan.v1.Kind
-	7,  // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
-	8,  // 5: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
-	10, // 6: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
-	9,  // 7: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
-	8,  // 8: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
-	13, // 9: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	32, // 10: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
-	17, // 11: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
-	19, // 12: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
-	20, // 13: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	23, // 14: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	26, // 15: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
-	22, // 16: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	38, // 17: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	35, // 18: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	36, // 19: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	27, // 20: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
-	14, // 21: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
-	9,  // 22: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	15, // 23: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
-	9,  // 24: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	34, // 25: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	9,  // 26: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	40, // 27: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	16, // 28: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	8,  // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
+	9,  // 5: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
+	11, // 6: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
+	10, // 7: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
+	9,  // 8: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
+	14, // 9: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
+	35, // 10: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	18, // 11: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
+	22, // 12: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
+	23, // 13: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
+	26, // 14: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	29, // 15: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	25, // 16: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
+	41, // 17: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	38, // 18: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	39, // 19: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	30, // 20: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	15, // 21: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
+	10, // 22: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
+	16, // 23: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	10, // 24: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
+	37, // 25: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	10, // 26: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	43, // 27: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	17, // 28: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
 	1,  // 29: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	18, // 30: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	41, // 31: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	31, // 32: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	11, // 33: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	15, // 34: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	42, // 35: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	21, // 36: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	21, // 37: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	9,  // 38: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	9,  // 39: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	20, // 40: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	8,  // 41: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	24, // 42: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	8,  // 43: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	8,  // 44: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	25, // 45: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	8,  // 46: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	25, // 47: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	25, // 48: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	2,  // 49: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	3,  // 50: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	25, // 51: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	25, // 52: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	28, // 53: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	4,  // 54: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	24, // 55: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	9,  // 56: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	8,  // 57: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	29, // 58: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	30, // 59: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	30, // 60: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	9,  // 61: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	9,  // 62: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	9,  // 63: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	33, // 64: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	9,  // 65: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	9,  // 66: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	9,  // 67: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	23, // 68: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	9,  // 69: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	37, // 70: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	9,  // 71: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	9,  // 72: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	16, // 73: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 74: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	39, // 75: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	11, // 76: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	25, // 77: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	78, // [78:78] is the sub-list for method output_type
-	78, // [78:78] is the sub-list for method input_type
-	78, // [78:78] is the sub-list for extension type_name
-	78, // [78:78] is the sub-list for extension extendee
-	0,  // [0:78] is the sub-list for field type_name
+	21, // 30: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	44, // 31: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	34, // 32: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	19, // 33: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	20, // 34: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	2,  // 35: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,  // 36: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12, // 37: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	16, // 38: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	45, // 39: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	24, // 40: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	24, // 41: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10, // 42: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10, // 43: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	23, // 44: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,  // 45: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	27, // 46: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,  // 47: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,  // 48: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	28, // 49: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,  // 50: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	28, // 51: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	28, // 52: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,  // 53: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,  // 54: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	28, // 55: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	28, // 56: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	31, // 57: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,  // 58: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	27, // 59: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10, // 60: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,  // 61: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	32, // 62: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	33, // 63: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	33, // 64: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10, // 65: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10, // 66: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	10, // 67: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	36, // 68: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10, // 69: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10, // 70: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10, // 71: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	26, // 72: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10, // 73: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	40, // 74: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10, // 75: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10, // 76: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	17, // 77: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 78: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	42, // 79: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12, // 80: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	28, // 81: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	82, // [82:82] is the sub-list for method output_type
+	82, // [82:82] is the sub-list for method input_type
+	82, // [82:82] is the sub-list for extension type_name
+	82, // [82:82] is the sub-list for extension extendee
+	0,  // [0:82] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -3559,15 +3810,15 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Step_Repeat)(nil),
 		(*Step_Hop)(nil),
 	}
-	file_holdfast_plan_v1_plan_proto_msgTypes[19].OneofWrappers = []any{}
 	file_holdfast_plan_v1_plan_proto_msgTypes[21].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[23].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
-			NumEnums:      5,
-			NumMessages:   38,
+			NumEnums:      6,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
