@@ -30,6 +30,9 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 		return &internalv1.CommandResult{JobId: made.JobId}
 	}
 	if r := m.judgeName(c, spec); r != nil {
+		if joined := m.byID[r.JobId]; r.Joined && joined != nil {
+			m.settleJobEdition(index, joined, spec.Defaults)
+		}
 		return r
 	}
 	if m.byID[c.JobId] != nil || c.JobId == "" {

@@ -131,9 +131,10 @@ func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	return SameShape(a, b)
 }
 
-// SameShape reports whether two specifications are equal except for their parallelism, traits and editions of defaults.
+// SameShape reports whether two specifications are equal except for their parallelism, traits, and the editions that the cluster
+// has written.
 func SameShape(a, b *holdfastv1.JobSpec) bool {
-	if len(a.Operators) != len(b.Operators) {
+	if len(a.Operators) != len(b.Operators) || defaults.Differ(a, b) {
 		return false
 	}
 	a, b = shape(a), shape(b)

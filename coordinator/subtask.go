@@ -162,6 +162,9 @@ func (m *Machine) applyAssign(index uint64, c *internalv1.Assign) *internalv1.Co
 		return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_NOT_FOUND, "no job "+c.JobId))
 	}
 	switch {
+	case c.JobDefaults != "" && m.Has(feature.ProgramDefaults):
+		m.settleJobEdition(index, j, c.JobDefaults)
+		return &internalv1.CommandResult{}
 	case !Assignable(j.Status), j.Candidate:
 		return refusal(jobStateError(j, "its subtasks are not assigned"))
 	case HasStopped(j):

@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/shell"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // One record can end every attempt that reads it: the record may make user code fail, kill the process, or take longer than the
@@ -63,7 +64,7 @@ func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 	}
 	st.Suspected = slices.DeleteFunc(st.Suspected, func(x *internalv1.SuspectedRecord) bool { return x == s })
 	// A program reports only the failures that it may not skip, such as under an operator's own policy to retry.
-	mustNotSkip := e.why != nil && m.Has(feature.OwnPolicies)
+	mustNotSkip := e.why != nil && m.Has(feature.OwnPolicies) && !traits.Keeps030(ref.Job.Spec)
 	if mustNotSkip || ref.Job.Spec.RecordErrorAction == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {
 		return recordEndsAttempts(ref, s, e.why)
 	}

@@ -153,5 +153,6 @@ func (m *Machine) applySetClusterVersion(c *internalv1.SetClusterVersion) (*inte
 	if !feature.NamedDefaults.EnabledAt(former) && m.Has(feature.NamedDefaults) {
 		m.keepDefaults(former)
 	}
+	m.keepJobEditions(former)
 	return &internalv1.CommandResult{}, nil
 }

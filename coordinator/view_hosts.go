@@ -268,6 +268,7 @@ func (view *View) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
 		return nil, false
 	}
 	snap := view.snapshotOf(j, c)
+	snap.Spec.Defaults = view.jobEdition(j)
 	if implied := view.impliedDefaults(); implied == defaults.Release020 { // rule D6 of coordinator/defaults
 		snap.Spec = defaults.InJob(snap.Spec, implied)
 	}

@@ -1,4 +1,4 @@
-// Package defaults decides which defaults the sources and sinks of a job get. An edition is the set of all defaults of one release,
+// Package defaults decides which defaults a job, its sources and its sinks get. An edition is the set of all defaults of one release,
 // and has that release's number as its name. Each source and sink names its edition in the property [Property]. DESIGN.md has the
 // rules.
 package defaults
@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // Property is the property in which a source or sink names its edition.
@@ -18,7 +19,9 @@ const Property = "defaults"
 // The editions. The replicated machine writes these names, so they never change.
 const (
 	Release020 = "0.2.0"
-	Release030 = "0.3.0"
+	Release030 = traits.Edition030
+	// Release040 is only an edition of jobs. Its sources and sinks have the defaults of 0.3.0.
+	Release040 = "0.4.0"
 )
 
 // Unnamed is the edition that applies if nothing says which edition a source or sink has. It never changes.

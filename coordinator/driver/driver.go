@@ -4,6 +4,7 @@
 package driver
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -196,7 +197,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 		if len(moved) > 0 || coordinator.HasStopped(j) {
 			continue
 		}
-		if c := d.autoscale(now, view, j, t); c != nil {
+		if c := cmp.Or(d.settleEdition(now, view, j), d.autoscale(now, view, j, t)); c != nil {
 			out = append(out, c)
 			continue
 		}

@@ -27,6 +27,9 @@ func Difference(running, submitted *holdfastv1.JobSpec) string {
 	a, b := proto.CloneOf(running), proto.CloneOf(submitted)
 	traits.Drop(a)
 	traits.Drop(b)
+	if a.Defaults == "" || b.Defaults == "" {
+		a.Defaults = b.Defaults // the cluster has yet to write one of them
+	}
 	operatorsA, operatorsB := a.Operators, b.Operators
 	a.Operators, b.Operators = nil, nil
 	d.messages("", a.ProtoReflect(), b.ProtoReflect())

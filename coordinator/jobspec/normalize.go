@@ -52,6 +52,9 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 			}
 		}
 	}
+	if !feature.ProgramDefaults.EnabledAt(version) {
+		s.Defaults = "" // also optional: the client follows its own setting
+	}
 	if !feature.Holds.EnabledAt(version) {
 		dropHolds(s) // also optional: without them, only jobs with windows or joins have data time
 	}

@@ -208,6 +208,7 @@ type Job struct {
 	Parallelism   uint32          `key:"parallelism.default" default:"1" min:"1" max:"32768" zeroword:"auto" about:"Subtasks of each operator. HOLDFAST_PARALLELISM and the program override it. auto: as many as the processes of the job have slots."`
 	WorkingCopy   flinkunits.Size `key:"state.working-copy.size" default:"128 mb" min:"1 kb" max:"1 tb" about:"State that a slot caches in its process. What was not used for longest is dropped first."`
 	ExactlyOnce   bool            `key:"pipeline.exactly-once" default:"false" about:"Make the job exactly-once from end to end. It takes a checkpoint every second, Kafka sources start at the earliest offset, and Kafka sinks write exactly once. An interval, a start or a guarantee that is set explicitly stays."`
+	Defaults      string          `key:"pipeline.defaults" derived:"that of the job which it continues, else 0.4.0" values:"0.3.0,0.4.0" about:"The release whose behaviour the job has. Set 0.3.0 to start a program that was written for that release without state. A job keeps its value across upgrades and new versions."`
 	ObjectReuse   bool            `key:"pipeline.object-reuse" default:"false" about:"Pass values from function to function without copying them, in Python, Java and TypeScript. This is faster, and safe only if no function changes a value that it has received or put out."`
 	ForwardLogs   bool            `key:"pipeline.forward-logs" default:"true" about:"Send the log lines of the program to its node, which keeps the newest for holdfast logs and the console."`
 

@@ -41,15 +41,17 @@ type Operator struct {
 	Role       Role
 	Definition *holdfastv1.OperatorDefinition
 	// Hold is nil unless the role is Holding. Clients up to release 0.3.0 do not describe their holds.
-	Hold   *holdfastv1.Hold
-	Inputs []Input
+	Hold *holdfastv1.Hold
+	// ForOperator is set for the implicit hold of an operator other than a sink.
+	ForOperator bool
+	Inputs      []Input
 	// Follows is the sink whose topic this source reads, or nil.
 	Follows *Operator
 
 	// Lag is how far the operator's data time trails that of its subtask, because results upstream may still change. OwnLag is how
 	// long the operator may still change a result after its own data time has passed that result. Both are in ms.
 	Lag, OwnLag int64
-	// LongestWait is how long a Holding operator keeps a value at most, in ms.
+	// LongestWait is how long a Holding operator keeps a value at most, in ms. With 0, it passes every value on at once.
 	LongestWait int64
 	// TimeWait is how long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold is upstream.
 	TimeWait int64
@@ -76,7 +78,7 @@ type Input struct {
 type Settings struct {
 	// Withdraws is false for a job with the rules of release 0.2.0.
 	Withdraws bool
-	// TimeWaits is false for a job of a client up to release 0.3.0, whose holds delay only values.
+	// TimeWaits is false for a job with the behaviour of release 0.3.0. Its holds delay only values, and none for an operator.
 	TimeWaits  bool
 	StrictTime bool
 	// MaxIdleLag is 0 for the default.
@@ -88,6 +90,7 @@ const DefaultMaxIdleLag = 5 * time.Minute
 
 // Plan works out what reaches the operator. Its inputs must have been planned.
 func (o *Operator) Plan(s Settings) {
+	o.TimeWait = 0
 	for i := range o.Inputs {
 		in := &o.Inputs[i]
 		in.Provisional = s.Withdraws && in.From.EmitsProvisional(in.Side)
@@ -116,6 +119,9 @@ func (o *Operator) planWait(s Settings) {
 	o.LongestWait = cmp.Or(int64(min(o.Hold.GetLongestWaitMs(), MaxLag)), Forever)
 	if o.Hold.GetImplicit() {
 		o.LongestWait = cmp.Or(s.MaxIdleLag, DefaultMaxIdleLag).Milliseconds()
+	}
+	if o.ForOperator && !s.TimeWaits {
+		o.LongestWait = 0
 	}
 	if s.TimeWaits && o.Hold != nil && (!o.Hold.GetImplicit() || !s.StrictTime) {
 		o.TimeWait = max(o.TimeWait, o.LongestWait)

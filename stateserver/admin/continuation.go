@@ -38,6 +38,7 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, requ
 		return nil, nil, e
 	}
 	s.inheritKeyGroups(spec, request.Spec, snapshots.OfJob(has[0], nil))
+	spec.Defaults = cmp.Or(spec.Defaults, has[0].Spec.Defaults)
 	for i, snap := range has {
 		// State that the other job had already dropped from its own restore point need not be restored.
 		allow := from.AllowNonRestoredState || i > 0

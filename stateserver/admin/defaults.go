@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -101,6 +102,7 @@ func knownVersion(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv
 			kept = jobspec.KeepUndefined(kept, d.Spec)
 		}
 		if coordinator.SameShape(kept, d.Spec) {
+			kept.Defaults = cmp.Or(kept.Defaults, d.Spec.Defaults)
 			return kept
 		}
 	}

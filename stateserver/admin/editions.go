@@ -19,6 +19,9 @@ import (
 
 // checkEditions refuses a submission that names an edition which the cluster does not have.
 func checkEditions(spec *holdfastv1.JobSpec, clusterVersion uint32) *holdfastv1.Error {
+	if err := defaults.CheckJob(spec.Defaults); err != nil {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC, err.Error(), "field", "defaults")
+	}
 	for _, o := range spec.Operators {
 		if defaults.Of(o) == "" {
 			continue
@@ -42,6 +45,23 @@ func writeEditions(ctx context.Context, spec *holdfastv1.JobSpec, before []*hold
 			defaults.Write(o, defaults.OfClient(client))
 		}
 	}
+}
+
+// jobEdition returns the edition of the job of a submission, or "" if that stays open (rule D7). `restored` is the edition of the
+// snapshot that the submission names. A version that the job knows already has its edition in spec.
+func jobEdition(ctx context.Context, view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, restored string) string {
+	var ofClient string
+	for _, client := range metadata.ValueFromIncomingContext(ctx, version.ClientHeader) {
+		ofClient = defaults.JobOfClient(client)
+	}
+	continued := restored
+	if last := predecessor(view, r, restore); last != nil {
+		continued = last.Defaults
+	}
+	if !r.TakesDefaults { // the client behaves as its own release does, whatever the job names
+		return cmp.Or(spec.Defaults, ofClient, continued)
+	}
+	return cmp.Or(spec.Defaults, continued, ofClient)
 }
 
 // continuedOperators returns the operators whose state a submission continues, or nil. `restored` lists the operators of the snapshot

@@ -149,7 +149,10 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if err := checkStorageOfSQL(spec); err != nil {
 		return nil, err
 	}
+	own := spec.Defaults
 	restore, was, unread := j.readRestore(ctx, spec, r)
+	restored := spec.Defaults
+	spec.Defaults = own // a job that exists counts before the snapshot
 	kept, err := j.settlePartitioners(ctx, spec, r, version, was)
 	if err == nil {
 		err = j.pinSchemas(ctx, spec, r.Release)
@@ -161,6 +164,9 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		spec, before, e = settleSpec(view, spec, r, restore, was)
 		writeEditions(ctx, spec, continuedOperators(view, spec, r, restore, was), version)
+		if feature.ProgramDefaults.EnabledAt(version) {
+			spec.Defaults = jobEdition(ctx, view, spec, r, restore, restored)
+		}
 	})
 	if e != nil {
 		return nil, failure.Status(e)
@@ -175,31 +181,39 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	out := &holdfastv1.SubmitResponse{JobId: res.JobId, Joined: res.Joined, Spec: spec, Warnings: append(warnings, kept...), Notes: j.s.beginning(res)}
+	j.completeAnswer(ctx, out, r, before)
+	return out, nil
+}
+
+// completeAnswer adds to the answer to a submission what the program should know about its job. `before` is the specification of the
+// previous job with the same name, or nil.
+func (j *jobService) completeAnswer(ctx context.Context, out *holdfastv1.SubmitResponse, r *holdfastv1.SubmitRequest, before *holdfastv1.JobSpec) {
+	spec := out.Spec
 	out.Guarantees = jobspec.Guarantees(spec)
 	sameRun, keepsState := false, false
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-		out.Generation, out.ReplacesGeneration = view.GenerationOf(res.JobId)
-		if !res.Joined {
-			out.Warnings = append(out.Warnings, view.RepeatedOutput(res.JobId)...)
+		out.Generation, out.ReplacesGeneration = view.GenerationOf(out.JobId)
+		if !out.Joined {
+			out.Warnings = append(out.Warnings, view.RepeatedOutput(out.JobId)...)
 		}
-		d := view.Describe(res.JobId)
+		d := view.Describe(out.JobId)
 		sameRun = d.GetSummary().GetSubmissionId() == r.SubmissionId
-		job := view.JobRecord(res.JobId)
-		keepsState = res.Joined && !job.GetCandidate() || (res.Joined || out.ReplacesGeneration != 0) && !job.GetFresh()
+		job := view.JobRecord(out.JobId)
+		keepsState = out.Joined && !job.GetCandidate() || (out.Joined || out.ReplacesGeneration != 0) && !job.GetFresh()
 		// A program divides the streams between itself and the nodes by the parallelism in this specification.
 		out.Spec = coordinator.ScaledSpec(spec, d.GetParallelismOverrides())
-		out.Streams = ownStreams(d) + uint32(view.StreamsOf(res.JobId)-len(d.GetSubtasks()))
-		out.LargeState = view.HasLargeState(res.JobId)
+		out.Streams = ownStreams(d) + uint32(view.StreamsOf(out.JobId)-len(d.GetSubtasks()))
+		out.LargeState = view.HasLargeState(out.JobId)
 	})
-	if !res.Joined {
-		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, res.JobId, spec, before)...)
+	if !out.Joined {
+		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, out.JobId, spec, before)...)
 		out.Warnings = slices.Concat(out.Warnings, jobspec.ShiftedResults(spec), jobspec.ShiftedDays(spec))
 		out.Notes = append(out.Notes, jobspec.DelayedOutput(spec)...)
 	}
-	if from := r.GetRestore(); !res.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
+	if from := r.GetRestore(); !out.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
 		out.Warnings = append(out.Warnings, jobview.GapsOfOlderState(spec)...)
 	}
-	if r.Fresh && keepsState && (!res.Joined || !sameRun) {
+	if r.Fresh && keepsState && (!out.Joined || !sameRun) {
 		out.Warnings = append(out.Warnings, jobview.NotAfresh)
 	}
 	if out.ReplacesGeneration != 0 && !r.Fresh {
@@ -208,7 +222,9 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if r.Fresh && keepsState {
 		out.Notes = append(out.Notes, fmt.Sprintf("it keeps its state and its positions: only a new version, a new job, or a new run of a suspended job begins without them. `holdfast cancel %s` ends this one", spec.Name))
 	}
-	return out, nil
+	if r.TakesDefaults && r.Spec.Defaults == "" && traits.Keeps030(spec) {
+		out.Notes = append(out.Notes, "the job keeps the behaviour of release 0.3.0. To change that, set pipeline.defaults (docs/upgrades.md)")
+	}
 }
 
 // settleSpec fills in the settings that a submission inherits from the previous job with the same name, and also returns the

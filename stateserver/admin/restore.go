@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -22,7 +23,7 @@ import (
 )
 
 // restore reads the metadata of a snapshot, and checks that a job may start from it: every file must exist, and the states must fit
-// the specification. It fills in the key groups that the program has not set.
+// the specification. It fills in the key groups and the edition that the program has not set.
 func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
 	from.Path = strings.TrimSuffix(from.Path, "/"+storage.MetadataName)
 	what := "the job cannot begin from " + from.Path
@@ -38,6 +39,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 		return nil, nil, e
 	}
 	writeSnapshotEditions(m, s.node.ClusterVersion())
+	spec.Defaults = cmp.Or(spec.Defaults, defaults.JobOfSnapshot(m))
 	s.inheritKeyGroups(spec, request.Spec, r)
 	allow := from.AllowNonRestoredState
 	if e := cmp.Or(r.CheckFits(spec, allow, s.node.ClusterVersion()), r.CheckFields(spec, allow, request.DroppedStates)); e != nil {

@@ -1,12 +1,14 @@
 package jobview
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
@@ -44,6 +46,7 @@ func RollbackTarget(now *holdfastv1.JobDescription, to uint32, describe func(job
 func withoutTraits(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	spec = proto.CloneOf(spec)
 	traits.Drop(spec)
+	spec.Defaults = cmp.Or(spec.Defaults, defaults.Release040) // the cluster may not have written it yet
 	return spec
 }
 

@@ -74,6 +74,7 @@ func run(ctx context.Context, x *session, plan *simplev1.Plan) error {
 	}
 	env := job.OnNode(options(x, plan))
 	b := &planner{session: x, plan: plan, env: env, graph: rounds.New(env.Graph), functions: map[uint32]*rounds.Function{}}
+	x.graph = env.Graph
 	x.change(func() {
 		x.ready, x.job = env.Ready, env.JobName
 		x.reports = reports{wanted: plan.GetReports(), instances: map[uint32]*probe.Remote{}, log: env.LogLines}
@@ -166,6 +167,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
 		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Embedder: link{x}, Logger: x.log, Memory: x.cfg.Memory,
 		Reports: plan.GetReports() || plan.GetSubmitted() != nil, Host: probe.Cut(plan.GetHost(), maxName), PID: plan.GetPid(),
+		TakesDefaults: plan.GetTakesDefaults(),
 	}
 }
 

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -35,6 +36,9 @@ const (
 
 // session holds the state of one stream from a program.
 type session struct {
+	// graph is the graph of the plan. It is set before any function is opened.
+	graph *chain.Graph
+
 	cfg    Config
 	stream grpc.BidiStreamingServer[simplev1.RunRequest, simplev1.RunResponse]
 	// ctx ends with the session. `working` ends with the session too, or earlier if the program asks to stop.

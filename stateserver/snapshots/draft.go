@@ -100,6 +100,7 @@ func NewDraft(cfg DraftConfig) *Draft {
 			d.m.JobName = was.JobName
 		}
 		edition := defaults.OfSnapshot(was) // the new savepoint no longer says which release wrote the base
+		d.m.Defaults = defaults.JobOfSnapshot(was)
 		for _, o := range was.Operators {
 			x := d.add(&holdfastv1.OperatorSnapshot{Operator: proto.CloneOf(o.Operator), Positions: o.Positions, Stops: o.Stops, KeyType: o.KeyType})
 			x.base = o

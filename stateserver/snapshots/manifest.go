@@ -17,7 +17,7 @@ import (
 // manifestOf returns the manifest of a completed checkpoint, without the state of the subtasks.
 func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMetadata {
 	m := &holdfastv1.CheckpointMetadata{
-		HoldfastVersion: version.Version, JobId: snap.JobID, JobName: snap.JobName, Lineage: snap.JobID,
+		HoldfastVersion: version.Version, JobId: snap.JobID, JobName: snap.JobName, Lineage: snap.JobID, Defaults: snap.Spec.Defaults,
 		CheckpointId: snap.Checkpoint.Id, TimestampMs: snap.Checkpoint.TriggeredMs, Kind: to.Kind, ClusterId: to.Cluster, Readings: snap.Readings,
 	}
 	seen := coordinator.SeenKeyTypes(snap.Checkpoint)

@@ -35,6 +35,11 @@ export interface JobOptions {
    * sees.
    */
   objectReuse?: boolean
+  /**
+   * The release whose behaviour the job has (docs/upgrades.md). By default a job keeps the behaviour that it began with, and a new
+   * job gets that of 0.4.0.
+   */
+  defaults?: "0.3.0" | "0.4.0"
   /** Any other job setting from docs/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
   settings?: Record<string, string | number | boolean | undefined>
 }
@@ -83,6 +88,7 @@ export class Sink {
       "pipeline.exactly-once": options.exactlyOnce,
       "pipeline.strict-time": options.strictTime,
       "pipeline.object-reuse": options.objectReuse,
+      "pipeline.defaults": options.defaults,
       "parallelism.default": options.parallelism,
     }
     const settings = propertiesOf(options.settings, own)

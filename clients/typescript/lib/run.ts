@@ -5,6 +5,7 @@ import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_thread
 import { Receiver } from "./committed.js"
 import type { Replies, ToConnection, ToProgram } from "./connection.js"
 import type { Delivery } from "./delivery.js"
+import { noteEdition } from "./edition.js"
 import { access, type Environment, forwarded, isOn, release } from "./environment.js"
 import {
   Answer,
@@ -60,7 +61,7 @@ const to = (level: string) => (text: string) => console.error(`${new Date().toIS
 const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
 function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {
-  const about = { host: hostname(), pid: process.pid, reports: true }
+  const about = { host: hostname(), pid: process.pid, reports: true, takesDefaults: true }
   // A node that would ignore rightOuter refuses the kind outerJoin.
   const steps = job.plan.steps.map((step) => (step.join?.rightOuter ? { ...step, join: undefined, outerJoin: step.join } : step))
   const plan = { ...job.plan, ...about, steps, environment: forwarded(env), configFile, release: release(), client: CLIENT }
@@ -98,6 +99,7 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   const lines: Log[] = []
   const forwarding = tee(logger, lines)
   const open = (call: Call, stream: number) => {
+    if (call.open) noteEdition(job, call.open.defaults)
     const sibling = [...instances.values()].find((other) => other.subtask.chain === call.open?.chain)
     const instance = new Instance(job.works[call.step] as Work, objectReuse, sibling?.references, (id, read) => {
       post({ answer: RunRequest.encode({ answer: Answer.fromPartial({ id, read }) }).finish(), stream, reads: true })
@@ -154,6 +156,7 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
     signal?.removeEventListener("abort", stop)
     port1.close()
     await Promise.all([closeAll(), connection?.terminate()])
+    noteEdition(job)
   }
 }
 

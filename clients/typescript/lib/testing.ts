@@ -23,6 +23,7 @@ import { declines, retryOf } from "./policies.js"
 import type { Row } from "./reply.js"
 import { Hold } from "./testhold.js"
 import { join } from "./testjoins.js"
+import { SETTING } from "./edition.js"
 import { isWithdrawn, type Lags, lagsOf, unstamped } from "./testlabels.js"
 import { type Clock, type Host, type Item, type Keyed, window } from "./testwindows.js"
 
@@ -272,7 +273,8 @@ export class TestRun {
   async #open(saved?: Buffer[][]): Promise<void> {
     for (const [step, work] of this.job.works.entries()) {
       if (!work) continue
-      const open = { jobName: this.job.plan.jobName, parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
+      const { jobName, settings } = this.job.plan
+      const open = { jobName, defaults: settings[SETTING], parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
       this.#instances.set(step, new Instance(work, isOn("object-reuse", this.job.plan.settings)))
       await this.#instances.get(step)?.execute(Call.fromPartial({ kind: CallKind.OPEN, open }))
     }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/proto/resultflow"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // This file describes the graph to package resultflow, whose findings are in Node.Flow.
@@ -30,7 +31,7 @@ func (n *Node) upserts() bool { return !n.takesLetters() && hasKey(n.SinkConnect
 
 // planFlow works out what reaches an operator. Its inputs must have been planned.
 func (g *Graph) planFlow(n *Node) {
-	n.Flow = resultflow.Operator{Role: n.role(), Definition: n.Definition(), Hold: n.hold()}
+	n.Flow = resultflow.Operator{Role: n.role(), Definition: n.Definition(), Hold: n.hold(), ForOperator: resultflow.HoldsForOperator(n.UID, n.hold())}
 	for _, in := range n.Inputs {
 		n.Flow.Inputs = append(n.Flow.Inputs, resultflow.Input{From: &in.From.Flow, Side: in.side, Table: in.Table})
 	}
@@ -39,7 +40,27 @@ func (g *Graph) planFlow(n *Node) {
 			n.Flow.Follows = &g.Nodes[i].Flow
 		}
 	}
-	n.Flow.Plan(resultflow.Settings{Withdraws: g.Withdrawals, TimeWaits: g.Holds, StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag})
+	n.Flow.Plan(g.flowSettings())
+}
+
+func (g *Graph) flowSettings() resultflow.Settings {
+	return resultflow.Settings{Withdraws: g.Withdrawals, TimeWaits: g.Holds && !g.Keeps030(), StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag}
+}
+
+// Keeps030 reports whether the job has the behaviour of release 0.3.0.
+func (g *Graph) Keeps030() bool { return g.Edition == traits.Edition030 }
+
+// FollowEdition gives a described graph the behaviour of a release. No attempt may be running.
+func (g *Graph) FollowEdition(edition string) {
+	before := g.flowSettings()
+	g.Edition = edition
+	if g.flowSettings() == before {
+		return
+	}
+	for _, n := range g.Nodes {
+		n.Flow.Plan(g.flowSettings())
+	}
+	g.routeWithdrawals()
 }
 
 // planWithdrawals plans the flow of an operator, and completes the settings that follow from it.

@@ -63,6 +63,7 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 		Spec: spec, SubmissionId: e.SubmissionID, Restore: e.Restore, TakesPartitioner: true, Release: e.submission.release,
 		Fresh: e.submission.fresh, ReplacesGeneration: e.submission.replaces, DroppedStates: e.submission.dropped,
 		OwnParallelism: e.OwnParallelism(), StandsBy: standsBy, DefaultIncremental: !e.IncrementalSet,
+		TakesDefaults: e.takesDefaults(),
 	}
 	for addresses := slot.NewAddresses(e.Addresses); ; {
 		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {
@@ -84,6 +85,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	if err := cmp.Or(checkMigrations(spec, taken), checkStrictTime(spec, taken), checkFullJoins(spec, taken), e.checkWithdrawals(spec, taken)); err != nil {
 		return err
 	}
+	defer e.followEdition(cmp.Or(taken.GetDefaults(), spec.GetDefaults()))()
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())

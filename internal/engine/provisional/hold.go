@@ -70,9 +70,9 @@ func (h *Hold[T]) take(v T) error {
 }
 
 // isRequested reports whether a provisional value passes at once, because the program has asked for early results or lateness. In strict
-// time nothing else makes a result change.
+// time nothing else makes a result change. With the behaviour of release 0.3.0, no operator waits.
 func (h *Hold[T]) isRequested(s *stamp.Stamp) bool {
-	return h.consumer != anyConsumer && s.Requested || h.consumer.isOperator() && h.op.Runtime.StrictTime()
+	return h.consumer != anyConsumer && s.Requested || h.consumer.isOperator() && h.op.Runtime.StrictTime() || h.op.Node.Flow.LongestWait == 0
 }
 
 func (h *Hold[T]) takeRequested(v T) error {
@@ -113,6 +113,9 @@ func (h *Hold[T]) takeProvisional(v T) error {
 	if a.Late || slices.ContainsFunc(a.Replaced, wasEmitted) {
 		flags = revises
 		h.noticeChange(at)
+	}
+	if flags == 0 {
+		h.noticeMark(at)
 	}
 	if !a.Provisional {
 		return h.passOn(v, at, flags)
@@ -280,6 +283,18 @@ func (h *Hold[T]) noticeWait(at int64) {
 		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input has paused, and final() holds a result of %s until newer records show that it is complete. "+
 			"If the input stops, the last results wait for ever. To pass them on, give final() a longest wait", slot.ShownTime(at)))
 	}
+}
+
+// noticeMark tells the user the first time that a function gets a revision without the versions before it. The hold cannot remove a
+// mark that the program has copied into its value.
+func (h *Hold[T]) noticeMark(at int64) {
+	const kind = "revision-mark"
+	if h.consumer != function || h.unmark != nil || !MarkOf(h.op).IsRevision() || h.op.Runtime.Noticed(h.op.UID, kind) {
+		return
+	}
+	h.op.Runtime.Notice(h.op.UID, kind, fmt.Sprintf("a result of %s was revised while it waited, so the next function gets only the revision. "+
+		"If the program copies the revision mark into its results and skips marked ones, it loses this result: stop skipping them, "+
+		"ask for the stream with revisions, or set pipeline.defaults to 0.3.0", slot.ShownTime(at)))
 }
 
 func (h *Hold[T]) noticeChange(at int64) {

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
@@ -72,7 +73,7 @@ func (s *shape) find(name []byte) (index int, exact bool) {
 	if i, ok := s.indexes[string(name)]; ok {
 		return i, true
 	}
-	if i, ok := s.folded[rows.Fold(string(name))]; ok {
+	if i, ok := s.folded[rows.Fold(string(name))]; ok && (!readsAs030() || strings.EqualFold(string(name), s.columns[i].Name)) {
 		return i, false
 	}
 	return -1, false

@@ -333,7 +333,7 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
         kind = OriginStage if given.by_origin else EdgeStage
         stage = kind(task, edge, crossing(given), given.selector, given.partitioner, given.stamped)
         stage.operator.keys.declare(node.key_class())
-        stage.operator.keys.adapt_to(node.flow.definition)
+        stage.operator.keys.adapt_to(node.flow.definition, node.flow.keeps_030)
         if behind is not None:
             behind.publishes()
             if stage.is_outlet():

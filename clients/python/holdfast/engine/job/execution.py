@@ -28,6 +28,7 @@ from holdfast.connectors.sourceplan import SourcePlan
 from holdfast.engine.probe.functiontimes import SAMPLE_EVERY, sample
 from holdfast.engine.probe.loglines import LogLines
 from holdfast.engine.probe.readiness import Probe, Readiness
+from holdfast.engine.rowcodec.edition import RELEASE_030
 from holdfast.engine.slot.attempt import Program
 from holdfast.engine.slot.slot import Config, Slot
 from holdfast.engine.transport.nodes import Nodes
@@ -246,7 +247,11 @@ class Execution:
         try:
             described = self._describe(channel, address, job_id) or job.JobDescription()
             suspended = described.summary.status == job.JOB_STATUS_SUSPENDED
-            if suspended and described.reason.reason == errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS:
+            if not suspended or described.reason.reason != errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS:
+                return
+            if described.spec.defaults == RELEASE_030:
+                log.warning("the job keeps the behaviour of release 0.3.0, so only `holdfast resume` resumes it")
+            else:
                 self._ask(channel, address, RESUME, job.ResumeRequest(job=job_id), job.ResumeResponse)
         except grpc.RpcError as error:
             if suspended:

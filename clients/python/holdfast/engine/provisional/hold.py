@@ -59,13 +59,16 @@ class Hold(TimedOperator):
         label, time = self._label(), self._task.timestamp() or 0
         if label is None or label.stamp is None:
             self._add_final(value, time)
-        elif self.is_implicit and label.stamp.requested or self._feeds_operator and self._task.strict:
+        elif self.is_implicit and label.stamp.requested or self._feeds_operator and self._operators_never_wait():
             self._pass_at_once(value, time)
         else:
             if not self.in_order:
                 key = label.stamp.origin[:1]
                 self._operator.use_key((self._operator.key[0], key) if self._task.copy.co_partitioned else key)
             self._add_provisional(value, time, label)
+
+    def _operators_never_wait(self) -> bool:
+        return self._task.strict or self._operator.flow.keeps_030
 
     def _add_final(self, value: Any, time: int) -> None:
         """Passes a final value on, unless it would overtake a held value of its key."""
@@ -83,6 +86,8 @@ class Hold(TimedOperator):
         flags = REVISES if admitted.late or any(kept.data[0] for kept in admitted.replaced) else 0
         if flags:
             self._notice_change(time)
+        elif self._consumer is Consumer.FUNCTION and self._task.revised():
+            self._notice_mark(time)
         if admitted.provisional is None:
             self._pass_on(value, time, flags)
         else:
@@ -183,6 +188,15 @@ class Hold(TimedOperator):
             self._tally.notice("final-waits", (
                 f"the input has paused, and final() holds a result of {moment(time)} until newer records show that it is "
                 "complete. If the input stops, the last results wait for ever. To pass them on, give final() a longest wait"
+            ))
+
+    def _notice_mark(self, time: int) -> None:
+        """Warns that a function gets a revision without the versions before it. A mark inside the value cannot be removed."""
+        if "revision-mark" not in self._tally.notices:
+            self._tally.notice("revision-mark", (
+                f"a result of {moment(time)} was revised while it waited, so the next function gets only the revision. If the "
+                "program copies is_revision into its results and skips marked ones, it loses this result: stop skipping them, "
+                "call with_revisions() on the stream, or set pipeline.defaults to 0.3.0"
             ))
 
     def _notice_change(self, time: int) -> None:

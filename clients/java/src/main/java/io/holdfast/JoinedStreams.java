@@ -6,6 +6,7 @@ import io.holdfast.runtime.ChangeRows;
 import io.holdfast.runtime.JoinKeys;
 import io.holdfast.runtime.Node;
 import io.holdfast.runtime.Rows;
+import io.holdfast.runtime.Warnings;
 import io.holdfast.simple.v1.Join;
 import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.time.WindowAssigner;
@@ -74,7 +75,7 @@ public final class JoinedStreams<A, B> {
      */
     public JoinedStreams<A, B> between(Duration lower, Duration upper) {
         if (lower.getNano() % 1_000_000 != 0 || upper.getNano() % 1_000_000 != 0) {
-            throw new IllegalArgumentException("the bounds of an interval must be whole milliseconds, got " + lower + " and " + upper);
+            Warnings.once("the bounds " + lower + " and " + upper + " of an interval are cut to whole milliseconds");
         }
         join.setLowerMs(lower.toMillis()).setUpperMs(upper.toMillis());
         return this;

@@ -62,6 +62,7 @@ public final class Session {
         try {
             return rounds(plan);
         } finally {
+            Edition.forget(graph);
             deliveries.forEach(Delivery::close);
             showReady(false);
             if (probe != null) {
