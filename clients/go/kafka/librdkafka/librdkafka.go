@@ -82,6 +82,9 @@ func consumerConfig(properties map[string]string) kafka.ConfigMap {
 	maps.Copy(config, kafka.ConfigMap{
 		"group.id": "holdfast", "enable.auto.commit": false, "enable.auto.offset.store": false, "auto.offset.reset": "error", "enable.partition.eof": true,
 	})
+	if config["check.crcs"] == nil {
+		config["check.crcs"] = true // by default, librdkafka passes on damaged records
+	}
 	if config["fetch.queue.backoff.ms"] == nil {
 		config["fetch.queue.backoff.ms"] = "10" // the default of one second allows only one full queue, about 100,000 records, per second
 	}

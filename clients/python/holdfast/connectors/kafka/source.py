@@ -146,7 +146,7 @@ class KafkaSource:
     def config(self, outage: Outage) -> dict[str, Any]:
         """Returns librdkafka's configuration for reading. The consumer must never choose start offsets or commit by itself.
         librdkafka requires a group id, but the consumer never joins that group."""
-        return {"fetch.queue.backoff.ms": QUEUE_BACKOFF_MS} | self.connection(outage) | {
+        return {"fetch.queue.backoff.ms": QUEUE_BACKOFF_MS, "check.crcs": True} | self.connection(outage) | {
             "log_level": self.properties.get("log_level", 4),
             "group.id": self.properties.get("group.id", "holdfast"), "isolation.level": self.properties["isolation.level"],
             "enable.auto.commit": False, "enable.auto.offset.store": False, "auto.offset.reset": "error",
