@@ -155,6 +155,19 @@ func (s FileSettings) Absence(indexes []int, names []string) Absence {
 		s.Columns[absent].Name))
 }
 
+// AbsentField is like Absence for a source without declared columns. It compares the fields of the program's type with the file's
+// respelled names and its partition columns.
+func (s FileSettings) AbsentField(names, constants []string) Absence {
+	fields := s.RowType.Without(constants).Names()
+	absent := slices.IndexFunc(fields, func(field string) bool { return !slices.Contains(names, field) })
+	unread := slices.ContainsFunc(names, func(name string) bool { return !slices.Contains(fields, name) })
+	if absent < 0 || !unread || s.UnknownFields == "ignore" {
+		return ""
+	}
+	return Absence(fmt.Sprintf("the file has no column %q, so that field has its default in every row; if you mean another of its columns, correct the name",
+		fields[absent]))
+}
+
 // Warning implements Warner.
 func (a Absence) Warning() (kind, text string) {
 	if a == "" {

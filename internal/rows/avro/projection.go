@@ -32,21 +32,49 @@ func project(root *node, s rows.FileSettings, file rows.File) (p projection, abs
 			p.normalize = s.SourceConverter().RowNormalizer(columns)
 		}
 		p.decode = decoderOf(root, names)
-		return p, "", nil
+		return p, s.AbsentField(names, p.constants.Names()), nil
 	}
 	s.Columns = s.Columns.Without(p.constants.Names())
 	indexes, err := s.Match(names)
 	if err != nil {
 		return p, "", err
 	}
+	root = root.copy()
 	read := make([]string, len(names))
 	for i, index := range indexes {
 		if index >= 0 {
 			read[index] = s.Columns[i].Name
+			root.children[index] = withText(root.children[index], &s.Columns[i].Type)
 		}
 	}
 	p.decode, p.normalize = decoderOf(root, read), s.SourceConverter().RowNormalizer(s.Columns)
 	return p, s.Absence(indexes, names), nil
+}
+
+// withText returns a type in which the bytes that are declared as text are marked. It changes no node, because named types share theirs.
+func withText(n *node, t *rows.Type) *node {
+	n = n.copy()
+	switch {
+	case (n.Type == "bytes" || n.Type == "fixed") && n.LogicalType == "":
+		n.isText = t.Kind == rows.String
+	case n.isOptional():
+		n.children = []*node{withText(n.children[0], t), withText(n.children[1], t)}
+	case (n.Type == "array" || n.Type == "map") && t.Elem != nil:
+		n.children[0] = withText(n.children[0], t.Elem)
+	case n.Type == "record":
+		for i, f := range n.Fields {
+			if j := t.Fields.Find(f.Name); j >= 0 {
+				n.children[i] = withText(n.children[i], &t.Fields[j].Type)
+			}
+		}
+	}
+	return n
+}
+
+func (n *node) copy() *node {
+	c := *n
+	c.children = slices.Clone(n.children)
+	return &c
 }
 
 // withTimesOf returns columns that convert the dates and local times whose fields are declared as another kind of time, or nil if there

@@ -80,6 +80,9 @@ func bytesPrinter(w, r *node) rows.Transcoder {
 	if w.LogicalType == "" {
 		w = r
 	}
+	if w.isText {
+		return rows.AppendText
+	}
 	decimal, uuid := w.isDecimal(), w.isUUID()
 	return func(dst, b []byte) ([]byte, error) {
 		switch {

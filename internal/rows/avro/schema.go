@@ -20,6 +20,7 @@ type node struct {
 	*avro.SchemaNode
 	name     string  // the full name, or else the type
 	children []*node // the types of the fields, branches, items or values
+	isText   bool    // set for bytes that the source has declared as text
 }
 
 // Parse parses a schema.

@@ -106,6 +106,24 @@ func TestAvro_ContinuesAfterAFailedRecord(t *testing.T) {
 	}
 }
 
+func TestAvro_ReadsBytesAsDeclaredText(t *testing.T) {
+	const fields = `{"name":"a","type":["null","bytes"]},{"name":"b","type":{"type":"array","items":{"type":"fixed","name":"F","size":2}}},{"name":"c","type":"F"}`
+	data := avroFile(fields, "null", 2, "\x02"+avroBytes("hello")+"\x02hi\x00hi"+"\x02"+avroBytes("\xff")+"\x00hi")
+	got := read(source(t, "avro&columns=a STRING, b ARRAY<STRING>, c BYTES"), data, 9)
+	expectParts(t, "bytes as text", got, `{"a":"hello","b":["hi"],"c":"aGk="}`, "UTF-8")
+}
+
+func TestAvro_WarnsOfAFieldThatTheFileLacks(t *testing.T) {
+	data := avroFile(`{"name":"Id","type":"long"},{"name":"rebate","type":"long"}`, "null", 1, "\x02\x02")
+	for fields, warns := range map[string]bool{"id INT, discount INT": true, "id INT": false, "id INT, rebate INT, discount INT": false} {
+		r, err := typed(t, "avro", fields).NewReader(file(data), nil)
+		require.NoError(t, err)
+		if _, text := r.(rows.Warner).Warning(); strings.Contains(text, `no column "discount"`) != warns {
+			t.Errorf("the fields %s give the warning %q, want one: %t", fields, text, warns)
+		}
+	}
+}
+
 func TestAvro_ChargesItsBlocks(t *testing.T) {
 	var packed bytes.Buffer
 	w, err := flate.NewWriter(&packed, flate.BestSpeed)

@@ -150,6 +150,7 @@ func (r *reader) project(root *node, s rows.FileSettings) (members []member, err
 	keepCounts(root, &rows.Type{Kind: rows.Row, Fields: s.Spellings()})
 	if s.Columns == nil {
 		err = respell(root, &rows.Type{Kind: rows.Row, Fields: s.RowType})
+		r.Absence = s.AbsentField(root.names(), r.constants.Names())
 		return r.withTimesOf(s.RowType, root, r.members(root)), err
 	}
 	s.Columns = s.Columns.Without(r.constants.Names())
