@@ -2,7 +2,9 @@ package sqltask
 
 import (
 	"cmp"
+	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -80,9 +82,25 @@ func (t *task) EventTime() int64 { return t.eventTime }
 
 // Stamp implements relational.Host. The watermarks of a program's stream come from its own sources.
 func (t *task) Stamp(at int64) {
-	if !t.fromProgram {
+	if t.fromProgram {
+		t.compareTimestamp(at)
+	} else {
 		t.run.SetTimestamp(t.current, toMillis(at))
 	}
+}
+
+// compareTimestamp reports the first record of a program whose event time is not its timestamp. A small difference counts only if it
+// makes the record late.
+func (t *task) compareTimestamp(at int64) {
+	const kind, small = "event-time-differs", 1000
+	field, timestamp, uid := toMillis(at), t.run.TimestampMillis(t.current), t.rt.OperatorUID()
+	harmless := max(timestamp-field, field-timestamp) < small && at >= t.eventTime
+	if field == timestamp || harmless || t.rt.Noticed(uid, kind) {
+		return
+	}
+	t.rt.Notice(uid, kind, fmt.Sprintf("the field that the query takes as event time has %s, but the record has the timestamp %s. "+
+		"Timestamps close the query's windows, so rows are lost as late, or wait too long. Assign the stream's timestamps from that field",
+		slot.ShownTime(field), slot.ShownTime(timestamp)))
 }
 
 // NullTime implements relational.Host.
@@ -100,7 +118,11 @@ func (t *task) Now() int64 {
 func (t *task) Late(operator int, describe func() string) {
 	t.rt.CountLate()
 	if uid := t.uid(operator); !t.rt.Noticed(uid, "late") {
-		t.rt.Notice(uid, "late", describe()+`. It is left out, and later ones are only counted. To keep such rows, raise the option "out-of-orderness"`)
+		remedy := `raise the option "out-of-orderness"`
+		if slices.ContainsFunc(t.Plan.GetOperators(), relational.FromProgram) {
+			remedy = "raise the out-of-orderness of the input's watermarks"
+		}
+		t.rt.Notice(uid, "late", describe()+". It is left out, and later ones are only counted. To keep such rows, "+remedy)
 	}
 }
 
