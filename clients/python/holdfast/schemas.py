@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import re
 from collections.abc import Callable
 from contextlib import suppress
@@ -22,6 +23,8 @@ CLASSES = msgspec.inspect.DataclassType, msgspec.inspect.StructType, msgspec.ins
 NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # the first bytes of a NaN or an infinity in msgpack
 UNREAD = msgspec.DecodeError, ValueError, ArithmeticError, RecursionError
 REGISTRY_PREFIX = "expected JSON, got the magic byte of a Schema Registry; give the source the format Registry(url)"
+
+log = logging.getLogger("holdfast")
 
 
 class WithGaps(list[Any]):
@@ -62,6 +65,7 @@ class JsonDeserializationSchema:
             raise JobProgramError(f"JsonDeserializationSchema cannot read the type {type!r}: {error}") from None
         self._shape, self._decode_row = RowShape(type), RowDecoder(type, make_model)
         self._has_defaults = has_class_defaults(info)
+        self._has_warned = False
         self._row_type = type if isinstance(info, CLASSES) else None  # state can hold a class only if it is declared
 
     def deserialize(self, data: bytes | str) -> Any:
@@ -108,6 +112,9 @@ class JsonDeserializationSchema:
                 if self._has_defaults:
                     set_defaults(values)
                 return values
+        if not self._has_warned and any(map(self._shape.is_tombstone, cells)):
+            self._has_warned = True
+            log.warning("JsonDeserializationSchema leaves out tombstones; to get them, write a deserializer of your own")
         return WithGaps([NO_VALUE if self._shape.is_tombstone(cell) else self._value(cell) for cell in cells])
 
 

@@ -1,4 +1,4 @@
-import { type Change, changeCodec } from "./changes.js"
+import { type Change, changeCodec, changedRows } from "./changes.js"
 import { duration, instant, isPlainJson, string, structured } from "./codecs.js"
 import { type Codec, column, decode } from "./columns.js"
 import type { ConnectorSourceOptions } from "./connectors.js"
@@ -11,6 +11,7 @@ import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from
 import type { OperatorOptions } from "./options.js"
 import { UnreadableRow } from "./policies.js"
 import { type PostgresSourceOptions, postgresSource } from "./postgres.js"
+import { warnOnce } from "./copies.js"
 import { exactJson } from "./rowjson.js"
 import { type RowType, type UntypedRow, untypedRow } from "./rows.js"
 import { Stream, valuesOf } from "./stream.js"
@@ -81,11 +82,16 @@ const nullText: Codec<boolean> = {
 const isTombstone = ({ cells, row }: Instance, codec: Codec<unknown>): boolean =>
   cells.values.isNull(row) || ("partial" in codec && !("nullable" in codec) && cells.values.read(nullText, row))
 
+/** Leaves out a tombstone. Among changes, it only repeats the delete before it. */
+function leaveOut(codec: Codec<unknown>): undefined {
+  if (!changedRows(codec)) warnOnce("a source leaves out tombstones; to get them, give it a function as its format")
+}
+
 /** Passes the rows of a source to the downstream functions, dropping tombstones. */
 function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   const read = (at: Instance, tap: Tap<T>) => {
     const data = at.cells.values.bytes(at.row)
-    return data && !isTombstone(at, codec) ? tap.put(readRow(codec, data), at) : undefined
+    return data && !isTombstone(at, codec) ? tap.put(readRow(codec, data), at) : leaveOut(codec)
   }
   return behind(source, read, codec)
 }
@@ -94,7 +100,7 @@ function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
 function withoutTombstones<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   const values = valuesOf(source, codec)
   const { record } = values.vertex.work as Work
-  values.vertex.work = { record: (at) => (isTombstone(at, codec) ? undefined : record?.(at)) }
+  values.vertex.work = { record: (at) => (isTombstone(at, codec) ? leaveOut(codec) : record?.(at)) }
   return values
 }
 

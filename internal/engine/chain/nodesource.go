@@ -127,7 +127,7 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 			}
 			v, err := deserialize(r)
 			if err != nil {
-				return failureOf(err)
+				return b.failureOf(n.UID, err)
 			}
 			return out(v)
 		}, err

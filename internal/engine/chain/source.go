@@ -73,8 +73,9 @@ func (n *Node) LoadTable() {
 var ErrTombstone = errors.New("the record is a tombstone")
 
 // failureOf returns the failure of a record whose deserializer has returned an error, or nil if the record is left out.
-func failureOf(err error) error {
+func (b *Builder) failureOf(sourceUID string, err error) error {
 	if errors.Is(err, ErrTombstone) {
+		b.Runtime.Notice(sourceUID, "tombstone", "the source leaves out tombstones; to get them, check for ErrTombstone in a deserializer of your own")
 		return nil
 	}
 	return fmt.Errorf("deserialize: %w", err)
@@ -110,7 +111,7 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 				}
 				v, err := deserialize(r)
 				if err != nil {
-					return failureOf(err)
+					return b.failureOf(uid, err)
 				}
 				return out(v)
 			}
@@ -126,7 +127,7 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 				here.Enter()
 				v, err := deserialize(run.Record(i))
 				if err != nil {
-					err = failureOf(err)
+					err = b.failureOf(uid, err)
 				} else {
 					err = out(v)
 				}

@@ -55,7 +55,7 @@ class RowReader:
                 if self._has_defaults:
                     set_defaults(values)
                 return values
-        if not self._has_warned and not all(rows):
+        if not self._has_warned and any(self.shape.is_tombstone(row or None) for row in rows):
             self._has_warned = True
             log.warning("a source with a format leaves out tombstones; to get them, read the topic with a deserializer")
         return WithGaps([NO_VALUE if self.shape.is_tombstone(row or None) else self.read(row) for row in rows])

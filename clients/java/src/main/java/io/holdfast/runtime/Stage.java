@@ -129,7 +129,7 @@ public final class Stage<O> implements Collector<O> {
         TypeInformation.Decoder<Original> reader = schema.mapping().isByFields() ? schema.getProducedType().originals() : null;
         Original original = reader == null ? null : batch.values.read(batch.index, reader);
         if (original == null) {
-            return schema.deserialize(batch.values.get(batch.index, Types.BYTES));
+            return Warnings.unlessTombstone(schema.deserialize(batch.values.get(batch.index, Types.BYTES)));
         }
         batch.original = task.open.getSourceValues() ? original : null;
         return (T) original.value();
