@@ -94,6 +94,7 @@ public final class Graph {
             }
         }
         Timing.align(heads);
+        reportFusedUids();
         return heads.stream().map(Graph::stepOf).toList();
     }
 
@@ -112,6 +113,15 @@ public final class Graph {
                 Step.Builder input = edge.from().step;
                 input.setUid(node.step.getUid() + "-from-" + input.getBuiltIn().getPropertiesOrThrow("name"));
             }
+        }
+    }
+
+    /** Says which uids name no operator. Such functions have no state, so only their totals are missing. */
+    private void reportFusedUids() {
+        List<String> uids = nodes.stream().map(Node::fusedUid).filter(uid -> !uid.isEmpty()).toList();
+        if (!uids.isEmpty()) {
+            Warnings.once("the functions with the uids " + uids + " run inside the operator before them, and count in its totals. "
+                    + "To make one an operator of its own, call startNewChain()");
         }
     }
 

@@ -150,6 +150,11 @@ public final class Node {
         }
     }
 
+    /** Returns the uid that the program has given this function if it runs in the step of another one, or else "". */
+    String fusedUid() {
+        return head == this ? "" : step.getUid();
+    }
+
     /** Returns the name for display: the operator's uid, name or function class, or the source line that added the operator. */
     String label() {
         String given = owner.step.getUid().isEmpty() ? owner.step.getName() : owner.step.getUid();

@@ -60,6 +60,13 @@ final class Probe {
         return running.getPlain();
     }
 
+    /** Returns the start of a failure's message, which names the running function if the step's uid does not. */
+    String culprit() {
+        int function = running();
+        String uid = function > 0 && function < functions.size() ? functions.get(function).node.fusedUid() : "";
+        return uid.isEmpty() ? "" : "in the function " + uid + ": ";
+    }
+
     /** Charges the time since the last sample to the function that is running. */
     void charge(long nanos) {
         int function = running.getOpaque();

@@ -172,7 +172,7 @@ final class Task {
         e.printStackTrace(new PrintWriter(stack));
         return Failure.newBuilder().setNoRetry(node.declines(e)).setRecord(batch.index).setException(e.getClass().getName())
                 .setStack(cut(stack.toString())).setUnreadable(e instanceof Rows.MismatchException)
-                .setMessage(cut(Objects.requireNonNullElse(e.getMessage(), e.toString()))).build();
+                .setMessage(cut(probe.culprit() + Objects.requireNonNullElse(e.getMessage(), e.toString()))).build();
     }
 
     private static String cut(String text) {

@@ -25,14 +25,14 @@ public interface MapState<K, V> extends State, ReadOnlyBroadcastState<K, V> {
         return entries().iterator();
     }
 
-    /** Returns a snapshot of the keys. */
+    /** Returns a snapshot of the keys. {@code Iterator.remove} removes the entry from the state. */
     default Iterable<K> keys() throws Exception {
-        return entries().stream().map(Map.Entry::getKey).toList();
+        return new EntryParts<>(this, Map.Entry::getKey);
     }
 
-    /** Returns a snapshot of the values. */
+    /** Returns a snapshot of the values. {@code Iterator.remove} removes the entry from the state. */
     default Iterable<V> values() throws Exception {
-        return entries().stream().map(Map.Entry::getValue).toList();
+        return new EntryParts<>(this, Map.Entry::getValue);
     }
 
     /** Reports whether the map has no entries. */
