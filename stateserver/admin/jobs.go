@@ -163,7 +163,11 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	var before *holdfastv1.JobSpec
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		spec, before, e = settleSpec(view, spec, r, restore, was)
-		writeEditions(ctx, spec, continuedOperators(view, spec, r, restore, was), version)
+		continued := continuedOperators(view, spec, r, restore, was)
+		writeEditions(ctx, spec, continued, version)
+		if id, unknown := view.JobID(spec.Name); unknown != nil || view.JobRecord(id).GetRelease() != r.Release {
+			warnings = append(warnings, jobspec.UncheckedStates(continued, spec)...)
+		}
 		if feature.ProgramDefaults.EnabledAt(version) {
 			spec.Defaults = jobEdition(ctx, view, spec, r, restore, restored)
 		}

@@ -7,7 +7,7 @@ import type { OperatorOptions, RecordErrorAction } from "./options.js"
 import { recordErrors } from "./policyspec.js"
 import { uidsOf } from "./uids.js"
 
-export type Edge = Partial<Input> & { from: Vertex }
+export type Edge = Partial<Input> & { from: Vertex; keySchema?: string }
 export type Next<T> = (value: T, at: Instance) => Pending
 
 let vertices = 0
@@ -156,7 +156,8 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
     const uid = !keeps && uids.has(uidOf(vertex)) ? `${uidOf(vertex)}-${index}` : uidOf(vertex)
     uids.add(uid)
     const onError = recordErrors(step.onRecordError)
-    return Step.fromPartial({ ...step, uid, onError, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
+    const schemas = { ...step.schemas, keys: edges.find((edge) => edge.keySchema)?.keySchema }
+    return Step.fromPartial({ ...step, uid, onError, schemas, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
   })
   for (const input of steps.flatMap((step) => step.inputs)) {
     const from = steps[input.step] as Step

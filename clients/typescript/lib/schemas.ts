@@ -14,3 +14,13 @@ export function schemaText(schema: Schema | undefined): string {
 export function schemaOfMap(keys: Codec<unknown>, values: Codec<unknown>): Schema | undefined {
   return (keys.schema ?? values.schema) && { type: "map", key: keys.schema, element: values.schema }
 }
+
+/** Returns the schema of keys. For JSON without a row type, it says that the keys have parts which cannot be compared. */
+export const schemaOfKeys = (keys: Codec<unknown> | undefined): string =>
+  keys?.type === "json" ? schemaText(keys.schema) || '{"type":"any"}' : ""
+
+/** Returns the schemas of what a step stores without declaring a state. */
+export function storedSchemas(codecs: Record<string, Codec<unknown> | undefined>): Record<string, string> {
+  const texts = Object.entries(codecs).map(([part, codec]) => [part, codec?.type === "json" && schemaText(codec.schema)])
+  return Object.fromEntries(texts.filter(([, text]) => text))
+}

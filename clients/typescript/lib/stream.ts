@@ -22,6 +22,7 @@ import { hasReferences } from "./references.js"
 import type { Row } from "./reply.js"
 import { byField, type FieldOf, greatest, isLess, least, type Ordered, ofField } from "./rolling.js"
 import { exactJson } from "./rowjson.js"
+import { schemaOfKeys, storedSchemas } from "./schemas.js"
 import { type Aggregate, type Declarations, specs, value as valueState } from "./state.js"
 import { assigner, type JoinOptions, joinKind, revision, type WindowOptions, type WindowResult, type Windows } from "./windows.js"
 
@@ -169,7 +170,7 @@ export class Flow<K, T> {
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
       const { vertex: from, functions, revisions } = tap
-      return { from, output, partitioning, keyType: keyTypeOf(key), argument, functions, revisions }
+      return { from, output, partitioning, keyType: keyTypeOf(key), keySchema: schemaOfKeys(key), argument, functions, revisions }
     })
   }
 }
@@ -494,7 +495,7 @@ export class KeyedStream<K, T> extends Flow<K, T> {
         const accumulators = canAccumulate(windows)
           ? { kind, type: codec.type, work: accumulating(f, this.codec, codec) }
           : undefined
-        return this.#window(windows, "values", (data, at) => f.result(added(data, at)), this.codec, { accumulators })
+        return this.#window(windows, "values", (data, at) => f.result(added(data, at)), this.codec, { accumulators, folded: accumulators && codec })
       }
       const fold = new Vertex(
         { uid: "fold", onRecordError: windows.onRecordError, function: { outputType: codec.type } },
@@ -505,7 +506,7 @@ export class KeyedStream<K, T> extends Flow<K, T> {
         record: (at) => void at.reply.put(0, { cause: at.row, value: codec.encode(added(at.cells.values.bytes(at.row), at)) }),
       }
       const merged = (data: Buffer) => f.result(listOf(codec, data).reduce((a, b) => f.merge?.(a, b) as A))
-      return this.#window(windows, kind, merged, this.codec, { fold })
+      return this.#window(windows, kind, merged, this.codec, { fold, folded: codec })
     }
     const reduce = <A, V>(
       kind: string,
@@ -666,7 +667,8 @@ export class KeyedStream<K, T> extends Flow<K, T> {
       row.value = pack([this.codec.encode(value), ...(fields?.(value) ?? [])].map(toBuffer))
     })
     const builtIn = { ...operator, properties: { ...operator.properties, type: this.codec.type } }
-    const results = behind<R>(new Vertex({ ...placed(options, operator.name), builtIn }, edges), (at, tap) => {
+    const schemas = storedSchemas({ values: this.codec })
+    const results = behind<R>(new Vertex({ ...placed(options, operator.name), builtIn, schemas }, edges), (at, tap) => {
       const [value, ...emitted] = unpack(at.cells.values.bytes(at.row))
       return tap.put(result(decode(this.codec, value as Buffer), emitted), at)
     })
@@ -689,14 +691,15 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     computes: Builtin | string,
     read: (data: Buffer, at: Instance) => V,
     codec = this.codec,
-    { fold, accumulators }: { fold?: Vertex; accumulators?: { kind: string; type: string; work: Work } } = {},
+    { fold, folded, accumulators }: { fold?: Vertex; folded?: Codec<unknown>; accumulators?: { kind: string; type: string; work: Work } } = {},
   ) {
     const [allowedLatenessMs, earlyResultsMs] = [duration(options.allowedLateness), duration(options.earlyResults)]
     const what = typeof computes === "string" ? { aggregateKind: computes } : { aggregate: computes }
     const kept = { type: codec.type, accumulatorType: accumulators?.type, accumulatorKind: accumulators?.kind }
     const window = { assigner: assigner(options), ...what, ...kept, allowedLatenessMs, earlyResultsMs }
     const edges = fold || accumulators ? this.ownEdges(0, true) : this.edges(0, encodeWith(codec))
-    const vertex = new Vertex({ ...placed(options, "window"), window }, edges)
+    const schemas = typeof computes === "string" ? storedSchemas(folded ? { accumulators: folded } : { values: codec }) : {}
+    const vertex = new Vertex({ ...placed(options, "window"), window, schemas }, edges)
     vertex.fold = fold
     vertex.work = accumulators?.work
     const results = behind<WindowResult<K, V>>(vertex, (at, tap) => {
@@ -735,7 +738,8 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     const lefts = this.edges(0, encodeWith(this.codec), false, { outer: leftOuter, canMatch })
     const types = { leftType: this.codec.type, rightType: codec.type }
     const join = { ...joinKind(how), ...types, leftOuter, rightOuter, mergesRows: "changes" in other }
-    const vertex = new Vertex({ ...placed(how, "join"), join }, [...lefts, ...rights])
+    const schemas = storedSchemas({ values: this.codec, "right-values": codec })
+    const vertex = new Vertex({ ...placed(how, "join"), join, schemas }, [...lefts, ...rights])
     const pairs = behind<Joined<K | null, T | undefined, R | undefined>>(vertex, (at, tap) => {
       const { keys, values, rights } = at.cells
       const [hasLeft, hasRight] = [!rightOuter || !values.isNull(at.row), !rights.isNull(at.row)]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 from collections.abc import Callable, Iterable, Sequence
 from itertools import takewhile
+from contextlib import suppress
 from typing import Any, Protocol
 
 from holdfast._proto import job_pb2 as job
@@ -23,6 +24,7 @@ from .edges import EdgeStage, OriginStage
 from .operators import Operator
 from .resultflow import Flow, plan
 from .stages import Stage
+from .streamtypes import result_of_selector
 from .task import Task
 from .waiting import WAITING
 
@@ -155,6 +157,15 @@ class Node:
             raise JobProgramError(f"the inputs of operator {self.uid!r} need keys of one type, but key_type= names {declared}")
         return declared[0] if declared else None
 
+    def _inferred_keys(self) -> str:
+        """Returns the schema of the keys according to the key functions, or "". It only serves to compare versions."""
+        for given in self.inputs:
+            if given.partitioning in KEYED and given.key_class is None:
+                with suppress(TypeError, NameError, JobProgramError):  # an annotation need not be a type that can be stored
+                    if schema := schema_of_keys(result_of_selector(given.selector)):
+                        return schema
+        return ""
+
     def sides(self, task: Task, behind: Stage | None) -> dict[str, Any]:
         """Like `connect`, for all side outputs that are read. The result is keyed by tag id."""
         tags = dict.fromkeys(given.tag.tag_id for _, given in self.consumers if given.tag)
@@ -195,7 +206,7 @@ class Node:
                 f"operator {self.uid!r} is co-partitioned, so it must stay in the chain of the source: "
                 "start_new_chain and disable_chaining need key_by"
             )
-        if keys := schema_of_keys(self.key_class()):
+        if keys := schema_of_keys(self.key_class()) or self._inferred_keys():
             spec.schemas["keys"] = keys
         for given in self.inputs:
             spec.inputs.add(

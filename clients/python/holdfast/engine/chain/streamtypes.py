@@ -36,6 +36,11 @@ def result_of(function: Any) -> Any:
     return function if isinstance(function, type) and has_fields(function) else _annotations(function).get("return")
 
 
+def result_of_selector(function: Any) -> Any:
+    """Returns the type of the keys that a function returns, as far as its annotation or its code shows, or None."""
+    return _without_none(result_of(function)) or _constructed(function)
+
+
 def result_of_join(function: Any) -> Any:
     """Returns the type of the values that a join's function returns or yields, or None."""
     declared = _without_none(result_of(function))

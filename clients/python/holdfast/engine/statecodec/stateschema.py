@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 import typing
 from collections import abc
 from collections.abc import Mapping
@@ -13,7 +14,7 @@ from types import NoneType
 from typing import Any
 from uuid import UUID
 
-from .typewalk import UNIONS, Known, Types, parts
+from .typewalk import UNIONS, Known, Types, fields_of, parts
 
 Schema = dict[str, Any]
 
@@ -23,6 +24,9 @@ _SCALARS = {
     bool: "bool", int: "int64", float: "float64", Decimal: "decimal", str: "string", bytes: "bytes", UUID: "uuid",
     date: "date", time: "time", datetime: "timestamp", timedelta: "duration",
 }
+_known_keys: set[type] = set()  # the classes of keys that have a schema, or have been warned about
+
+log = logging.getLogger("holdfast")
 
 
 def schema_of(type_: Any, renamed: Mapping[str, str]) -> str:
@@ -39,7 +43,20 @@ def schema_of(type_: Any, renamed: Mapping[str, str]) -> str:
 def schema_of_keys(type_: Any) -> str:
     """Returns the schema of the declared type of keys, or "" if such keys have no fields and no members."""
     kind = parts(type_)[0]
-    return "" if kind in _SCALARS or not isinstance(kind, type) else schema_of(type_, {})
+    if kind in _SCALARS or not isinstance(kind, type):
+        return ""
+    _known_keys.add(kind)
+    return schema_of(type_, {})
+
+
+def warn_if_undescribed(kind: type) -> None:
+    """Warns once about a class of keys that is stored with the names of its fields, if no schema describes the class."""
+    if kind not in _known_keys and not issubclass(kind, tuple) and fields_of(kind):
+        _known_keys.add(kind)
+        log.warning(
+            "versions of this program are not compared by the fields of the key %s, and a key whose fields change loses its "
+            "state; declare the class with key_by(..., key_type=%s)", kind.__name__, kind.__name__,
+        )
 
 
 def schema_of_map(key_type: Any, element: str) -> str:

@@ -1,0 +1,56 @@
+package jobspec
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/stateschema"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// UncheckedStates returns a warning if a new version takes over values whose fields it does not describe, so that [CheckKeptStates]
+// cannot compare them.
+func UncheckedStates(before []*holdfastv1.Operator, spec *holdfastv1.JobSpec) []string {
+	var names []string
+	for _, was := range before {
+		if now := operatorOf(spec.Operators, was.GetUid()); now != nil {
+			names = append(names, uncheckedOf(was, now)...)
+		}
+	}
+	if len(names) == 0 {
+		return nil
+	}
+	if more := len(names) - maxDifferences; more > 0 {
+		names = append(names[:maxDifferences], fmt.Sprintf("%d more", more))
+	}
+	return []string{fmt.Sprintf("this version takes over %s unchecked, because the program declares no fields for them. If it has renamed a field, "+
+		"the stored values of that field are lost. To have versions compared, declare a class or a row type (docs/reference/state.md)", strings.Join(names, ", "))}
+}
+
+func uncheckedOf(was, now *holdfastv1.Operator) (names []string) {
+	described := now.Schemas["values"] != "" || now.Schemas["accumulators"] != "" || len(now.Definition.GetAggregates()) > 0
+	for _, kept := range keptStates(was, now) {
+		keys := kept.declared == nil && kept.name == keysPart && describesNothing(now.Schemas[keysPart])
+		values := !described && (hasUnknownFields(now.States, kept) || hasUnknownFields(now.OperatorStates, kept))
+		if keys || values {
+			names = append(names, now.Uid+"/"+kept.name)
+		}
+	}
+	return names
+}
+
+// hasUnknownFields reports whether the new version declares a kept state as JSON without a schema.
+func hasUnknownFields[D interface {
+	Typed
+	GetName() string
+}](states []D, kept keptState) bool {
+	return kept.declared != nil && slices.ContainsFunc(states, func(d D) bool {
+		return d.GetName() == kept.name && d.GetType() == "json" && d.GetSchema() == ""
+	})
+}
+
+func describesNothing(schema string) bool {
+	s, err := stateschema.Parse(schema)
+	return err == nil && s.Type == stateschema.Any
+}
