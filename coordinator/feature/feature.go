@@ -97,6 +97,5 @@ const (
 	OwnPolicies      Feature = 12 // a job that skips records does not skip one whose failure the program has reported
 
 	ProgramDefaults Feature = 13 // a job names the release whose behaviour its program has
-	NamedLayouts    Feature = 13 // the plan of a SQL job names the layouts of its state
 	QuietRanges     Feature = 13 // the replication slot of a stopped job moves past log that has no changes for the job
 )

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
@@ -28,6 +29,9 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 	}
 	for _, o := range p.GetOperators() {
 		o.Description = ""
+		if top := o.GetTop(); top.GetLayout() == relational.ImpliedTopLayout(o) {
+			top.Layout = planv1.TopLayout_TOP_LAYOUT_UNSPECIFIED // as in the plans of release 0.4.0
+		}
 		clear(o.GetSource().GetViews())
 		if t := o.GetSource().GetEventTime(); t != nil {
 			t.OutOfOrdernessMs = 0

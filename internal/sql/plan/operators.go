@@ -50,7 +50,7 @@ func build(outputs []*logical.Output) (*planv1.Plan, error) {
 	if len(b.plan.Operators) > maxOperators || proto.Size(b.plan) > maxPlanBytes {
 		return nil, tooLarge()
 	}
-	return proto.CloneOf(b.plan), nil // the copy shares no parts
+	return nameLayouts(proto.CloneOf(b.plan)), nil // the copy shares no parts
 }
 
 func tooLarge() error {

@@ -7,9 +7,6 @@ import (
 	"slices"
 )
 
-// pieceBytes is the size above which a row is stored in pieces, because the nodes limit the size of a field.
-const pieceBytes = 60 << 10
-
 // inField stands in place of the number of pieces if the row is the end of its field.
 const inField = -1
 

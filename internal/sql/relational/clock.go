@@ -9,9 +9,6 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// bucketBits is the logarithm of the microseconds that share a key, which are about 18 minutes.
-const bucketBits = 30
-
 // clock keeps the rows for which a condition on now() is true (rule Q25). It stores a row under its time in each comparison whose
 // result can still change. Later operators have the rows that met the condition at the last step.
 type clock struct {

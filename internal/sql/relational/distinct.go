@@ -15,8 +15,6 @@ import (
 // callSet has a bit for each of some calls of an aggregate.
 type callSet int64
 
-const maxSetCalls = 63
-
 func (s callSet) first() int { return bits.TrailingZeros64(uint64(s)) }
 
 // markedCalls returns the distinct calls of an aggregate whose input appends, or no calls. These need no counts, so they share the state

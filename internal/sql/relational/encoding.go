@@ -10,16 +10,6 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-const (
-	hashBytes = 16
-	// maxKeyBytes is the length at which a key is cut off, and gets its hash instead of its end.
-	maxKeyBytes = 128
-	// maxInlineBytes is the length up to which a field has its row, and not the row's hash. Rows compress, and hashes do not.
-	maxInlineBytes = 64
-	// maxSortBytes is the length at which a sort key is cut off in a field. The nodes keep only short fields in order.
-	maxSortBytes = 512
-)
-
 // onlyKey is the key of rows that are not partitioned.
 var onlyKey = []byte{0}
 

@@ -135,7 +135,13 @@ func (j *testJob) expect(want ...string) {
 func (j *testJob) expectHeld(hold string, want ...string) {
 	j.t.Helper()
 	j.checkpoint(hold)
-	var got []string
+	if got := j.rows(); !slices.Equal(got, want) {
+		j.t.Fatalf("the rows are %.100q, want %.100q", got, want)
+	}
+}
+
+// rows returns the sorted rows of the sink.
+func (j *testJob) rows() (got []string) {
 	for _, row := range j.Rows(len(j.plan.Operators)-1, 0) {
 		var texts []string
 		for _, v := range row {
@@ -144,9 +150,7 @@ func (j *testJob) expectHeld(hold string, want ...string) {
 		got = append(got, strings.Join(texts, "|"))
 	}
 	slices.Sort(got)
-	if !slices.Equal(got, want) {
-		j.t.Fatalf("the rows are %.100q, want %.100q", got, want)
-	}
+	return got
 }
 
 // written returns the records of the sink since the last call.

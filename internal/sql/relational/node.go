@@ -186,9 +186,6 @@ func (n *node) emitsFinal() bool {
 	return n.spec.GetSource() != nil || n.spec.GetLookup() != nil
 }
 
-// maxErrorBytes limits the text of an error, which may quote a value.
-const maxErrorBytes = 300
-
 // fail handles the failure of a row inside the operator (rule Q6).
 func (n *node) fail(cause error, weight int64, final bool) error {
 	text, err := n.classify(cause, weight, final)
@@ -214,9 +211,6 @@ func (n *node) classify(cause error, weight int64, final bool) (string, error) {
 	text = strings.ToValidUTF8(text[:min(len(text), maxErrorBytes)], "")
 	return fmt.Sprintf("%s, for a row of %s", text, n.label()), nil
 }
-
-// maxLabelBytes limits the part of the query that an error shows.
-const maxLabelBytes = 100
 
 // label returns the operator's name in EXPLAIN, with its part of the query.
 func (n *node) label() string {

@@ -6,9 +6,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 )
 
-// rangeKeys is the number of consecutive integers whose rows share a pack.
-const rangeKeys = 32
-
 // rangesKey is the key of the map that has the packs.
 var rangesKey = []byte{1}
 

@@ -11,14 +11,22 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// maxShortLimit is the highest limit of a shortTop, which stores the whole result of a partition when that changes.
-const maxShortLimit = 32
-
 // isShortTop reports whether an operator is a shortTop.
 func isShortTop(o *planv1.Operator) bool {
+	return cmp.Or(o.GetTop().GetLayout(), ImpliedTopLayout(o)) == planv1.TopLayout_TOP_LAYOUT_SHORT
+}
+
+// ImpliedTopLayout returns the layout of a top whose plan names none, as in release 0.4.0.
+func ImpliedTopLayout(o *planv1.Operator) planv1.TopLayout { return TopLayout(o, impliedShortLimit) }
+
+// TopLayout returns the layout for a top: the short one if the operator allows that, and its limit is at most shortLimit.
+func TopLayout(o *planv1.Operator, shortLimit uint64) planv1.TopLayout {
 	t := o.GetTop()
-	return o.GetPacked() && o.GetAppends() && o.GetExpiry() == nil && t.GetRanking() == planv1.Ranking_RANKING_ROW_NUMBER &&
-		t.GetOffset() == 0 && t.GetLimit() >= 1 && t.GetLimit() <= maxShortLimit
+	if o.GetPacked() && o.GetAppends() && o.GetExpiry() == nil && t.GetRanking() == planv1.Ranking_RANKING_ROW_NUMBER &&
+		t.GetOffset() == 0 && t.GetLimit() >= 1 && t.GetLimit() <= shortLimit {
+		return planv1.TopLayout_TOP_LAYOUT_SHORT
+	}
+	return planv1.TopLayout_TOP_LAYOUT_SORTED
 }
 
 // shortTop keeps the first few rows of each partition of an input that appends. A row that is overtaken within a step never reaches the

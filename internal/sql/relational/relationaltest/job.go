@@ -74,8 +74,12 @@ func NewWith(p *planv1.Plan, seed uint64, options relational.Options) (*Job, err
 }
 
 // restart replaces all subtasks, and keeps only the state.
-func (j *Job) restart() (err error) {
+func (j *Job) restart() error {
 	j.keepTimes()
+	return j.start()
+}
+
+func (j *Job) start() (err error) {
 	operators := j.plan.GetOperators()
 	parallelism := 1 + j.random.IntN(3)
 	j.bufferBytes = []int{0, 8 << 10, 16 << 20}[j.random.IntN(3)]
