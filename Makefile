@@ -19,7 +19,7 @@ BUILD := $(COMPILE) build -ldflags='-s -w'
 unexport PYTHONDONTWRITEBYTECODE
 
 # The last release. CI takes its jobs through a rolling upgrade.
-RELEASE ?= e0ccdda4
+RELEASE ?= 6708fdef
 
 # How long each fuzzer runs.
 FUZZ_TIME ?= 5m
@@ -141,7 +141,7 @@ test-compat: ## what releases offered to users and what they stored
 	$(call suite,compat compat-python)
 
 .PHONY: test-upgrade
-test-upgrade: ## jobs of RELEASE with open windows, in four languages, through a rolling upgrade of their nodes
+test-upgrade: ## jobs of RELEASE with open windows, in four languages and SQL, through a rolling upgrade of their nodes
 	$(call suite,upgrade)
 
 .PHONY: test-generated

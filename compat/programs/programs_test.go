@@ -57,7 +57,7 @@ func TestPrograms(t *testing.T) {
 func python(t *testing.T, env []string, directory string) {
 	t.Helper()
 	// The oldest comes first: it cannot ask for a fresh start, and would continue the jobs of another client.
-	releases := []string{"python/7dd8138.whl", "python/2099ae3b.whl", "python/100a2751.whl", "python/e0ccdda4.whl"}
+	releases := []string{"python/7dd8138.whl", "python/2099ae3b.whl", "python/100a2751.whl", "python/e0ccdda4.whl", "python/6708fdef.whl"}
 	for _, client := range append(releases, filepath.Join(check.Root(), "clients", "python")) {
 		t.Run(filepath.Base(client), func(t *testing.T) {
 			brokers := kafka(t, "words", "results-1", "results-2", "results-3")

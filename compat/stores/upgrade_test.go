@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
 // TestPending_RollingUpgrade runs the programs of a release on its nodes, and replaces the nodes by those of this build, one
@@ -52,6 +53,37 @@ func TestPending_RollingUpgrade(t *testing.T) {
 			t.Errorf("the results of %s differ from those that the release gives:%s", l.name, differs)
 		}
 	}
+}
+
+// TestViews_RollingUpgrade replaces the nodes of a release under SQL jobs over PostgreSQL and Kafka, and under a job of the client of
+// 0.3.0, which keeps its behaviour when it gets today's client afterwards (rule D8 of coordinator/defaults).
+func TestViews_RollingUpgrade(t *testing.T) {
+	release, home := releasedCheckout(t), t.TempDir()
+	require.NoError(t, os.Mkdir(home+"/files", 0o700))
+	c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", "HOLDFAST_SECRET_PG="+postgrestest.Password)
+	j := c.editionsJob(t)
+	old := j.run(t, withClient(clientOf030, "editions.py"), "editions", "old")
+	v := c.startViews(t)
+	v.await(t)
+	j.expect(t, old, "before", linesOf030["python"])
+
+	c.holdfast, c.env = check.Program(t, "holdfast"), append(c.env, "HOLDFASTD="+check.Program(t, "holdfastd"))
+	for node := range 3 {
+		v.change(t)
+		c.replace(t, node)
+		v.change(t)
+		v.await(t)
+	}
+	c.awaitVersionAbove(t, 12)
+	v.submit(t, "")
+	v.submit(t, `, "out-of-orderness" '6 s'`) // this build plans the script again, and its plan must fit the state
+	v.change(t)
+	v.await(t)
+	c.run(t, "cluster", "verify")
+
+	c.awaitCheckpoint(t, "editions")
+	c.run(t, "cancel", "editions")
+	j.expect(t, j.run(t, withClient(clientOfToday, "editions.py"), "editions", "new"), "after", linesOf030["python"])
 }
 
 // replace stops a node with SIGTERM, and starts the holdfastd of the cluster's environment on its data.

@@ -7,6 +7,7 @@
 //	go pending     windows of every kind, joins and timers
 //	go revisions   provisional results, final results, distinct and top
 //	go tables      copies of tables of PostgreSQL
+//	go editions    what differs between 0.3.0 and 0.4.0
 package main
 
 import (
@@ -22,10 +23,10 @@ import (
 func main() {
 	programs := map[string]func(context.Context, []string) error{
 		"kinds": runKinds, "settings": runSettings, "connectors": runConnectors, "pending": runPending,
-		"revisions": runRevisions, "tables": runTables,
+		"revisions": runRevisions, "tables": runTables, "editions": runEditions,
 	}
 	if len(os.Args) < 2 || programs[os.Args[1]] == nil {
-		slog.Error("usage: go kinds|settings|connectors|pending|revisions|tables [flags]")
+		slog.Error("usage: go kinds|settings|connectors|pending|revisions|tables|editions [flags]")
 		os.Exit(2)
 	}
 	err := programs[os.Args[1]](context.Background(), os.Args[2:])
