@@ -97,3 +97,29 @@ func TestDefaults_AreInSnapshotsWhileTheVersionIsHeld(t *testing.T) {
 		t.Errorf("the unfinished sink names the edition %s, which nodes of 0.2.0 would refuse after a downgrade", named)
 	}
 }
+
+// Rules D8 and D9.
+func TestDefaults_OfAStoredJobDecideItsPartitions(t *testing.T) {
+	for stored, want := range map[uint32]string{11: "written", 12: ""} {
+		l := NewLog(t)
+		l.Must(SetVersion(stored))
+		c := submitRows("stored", stored)
+		operators := c.GetSubmitJob().Spec.Operators
+		sink := operators[len(operators)-1].Sink
+		sink.Connector, sink.Properties = "filesystem", map[string]string{"partition-by": "price"}
+		l.Must(c)
+		expect := func(when, want string) {
+			j := l.Named("job")
+			if got := l.M.publicationOf(j, j.Sinks[0]).Spec.Properties["sink.partition.values"]; got != want {
+				t.Errorf("%s, a job of version %d has the partition values %q, want %q", when, stored, got, want)
+			}
+		}
+		expect("before the upgrade", want)
+		l.Must(SetVersion(feature.ProgramDefaults.Version()))
+		expect("after the upgrade", want)
+		settle := Assign("stored")
+		settle.GetAssign().JobDefaults = defaults.Release030
+		l.Must(settle)
+		expect("with a client of 0.3.0", "written")
+	}
+}

@@ -108,6 +108,23 @@ func TestSuspects_AFailureThatIsReportedIsNeverSkipped(t *testing.T) {
 	reportedForTenMinutes(t, l, spec)
 }
 
+func TestSuspects_AJobOf030SkipsAFailureThatIsReported(t *testing.T) {
+	spec := CounterSpec("count")
+	spec.RecordErrorAction = holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP
+	l := NewLog(t)
+	s, tok := l.running(spec)
+	l.Must(SetVersion(13)) // this gives the stored job the edition 0.3.0
+	for at := int64(0); at <= outageMs; at += 60_000 {
+		c := Fail(s, tok, holdfastv1.ErrorReason_ERROR_REASON_USER_CODE, at)
+		c.GetFailSubtask().InHand = At5()
+		l.Must(c)
+		if l.M.byID["job"].Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
+			t.Fatalf("the job is suspended after %d ms, want it to skip the record", at)
+		}
+		tok = l.again(s)
+	}
+}
+
 func reportedForTenMinutes(t *testing.T, l *Log, spec *holdfastv1.JobSpec) {
 	t.Helper()
 	s, tok := l.running(spec)

@@ -87,7 +87,9 @@ func With(properties map[string]string, edition string) map[string]string {
 // Drop removes the editions from a job's specification. A program does not know the editions that the cluster has written, so only
 // [Differ] tells two versions apart by them.
 func Drop(spec *holdfastv1.JobSpec) {
-	spec.Defaults = ""
+	if spec != nil {
+		spec.Defaults = ""
+	}
 	for _, o := range spec.GetOperators() {
 		if sourceHasEdition(o.Source) {
 			delete(o.Source.Properties, Property)

@@ -10,7 +10,7 @@ import (
 // only if it can never contain a key or a value of a record or of state, not even quoted in a sentence. Numbers are always shown.
 var publicFields = map[protoreflect.Name]string{
 	// The specification of a job.
-	"JobSpec":                 "name",
+	"JobSpec":                 "name defaults",
 	"Operator":                "uid name schemas",
 	"OperatorDefinition":      "wrapped_states",
 	"WindowDefinition":        "time_zone",

@@ -25,6 +25,11 @@ def test_what_only_tunes_java_is_named_in_one_warning(caplog):
     assert source.properties["fetch.wait.max.ms"] == "100"
 
 
+def test_checksums_are_verified_unless_the_program_says_otherwise() -> None:
+    assert hf.KafkaSource("words", SERVERS).config(Outage("words"))["check.crcs"] is True
+    assert hf.KafkaSource("words", SERVERS | {"check.crcs": "false"}).config(Outage("words"))["check.crcs"] == "false"
+
+
 @pytest.mark.parametrize("given, want", [({}, 10), ({"fetch.queue.backoff.ms": 500}, "500")])
 def test_a_full_queue_does_not_hold_fetches_for_a_second(given, want):
     assert hf.KafkaSource("words", SERVERS | given).config(Outage("words"))["fetch.queue.backoff.ms"] == want

@@ -134,3 +134,13 @@ def test_a_missing_field_is_reported_with_the_names_that_there_are(caplog: pytes
 def test_the_prefix_of_a_registry_is_named() -> None:
     with pytest.raises(ValueError, match="magic byte of a Schema Registry"):
         with_schema(Sale, b"\0\0\0\0\x01\x02\xff\xff")
+
+
+def test_the_first_tombstone_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+    class Tombstone:
+        def value(self) -> None:
+            return None
+
+    schema = hf.JsonDeserializationSchema()
+    assert schema.deserialize_all([Tombstone()]) == schema.deserialize_all([Tombstone()]) == [NO_VALUE]
+    assert caplog.text.count("leaves out tombstones") == 1

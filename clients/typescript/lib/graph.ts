@@ -157,7 +157,13 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
     uids.add(uid)
     const onError = recordErrors(step.onRecordError)
     const schemas = { ...step.schemas, keys: edges.find((edge) => edge.keySchema)?.keySchema }
-    return Step.fromPartial({ ...step, uid, onError, schemas, inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })) })
+    return Step.fromPartial({
+      ...step,
+      uid,
+      onError,
+      schemas,
+      inputs: edges.map((edge) => ({ ...edge, step: all.indexOf(edge.from) })),
+    })
   })
   for (const input of steps.flatMap((step) => step.inputs)) {
     const from = steps[input.step] as Step

@@ -495,7 +495,10 @@ export class KeyedStream<K, T> extends Flow<K, T> {
         const accumulators = canAccumulate(windows)
           ? { kind, type: codec.type, work: accumulating(f, this.codec, codec) }
           : undefined
-        return this.#window(windows, "values", (data, at) => f.result(added(data, at)), this.codec, { accumulators, folded: accumulators && codec })
+        return this.#window(windows, "values", (data, at) => f.result(added(data, at)), this.codec, {
+          accumulators,
+          folded: accumulators && codec,
+        })
       }
       const fold = new Vertex(
         { uid: "fold", onRecordError: windows.onRecordError, function: { outputType: codec.type } },
@@ -691,7 +694,11 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     computes: Builtin | string,
     read: (data: Buffer, at: Instance) => V,
     codec = this.codec,
-    { fold, folded, accumulators }: { fold?: Vertex; folded?: Codec<unknown>; accumulators?: { kind: string; type: string; work: Work } } = {},
+    {
+      fold,
+      folded,
+      accumulators,
+    }: { fold?: Vertex; folded?: Codec<unknown>; accumulators?: { kind: string; type: string; work: Work } } = {},
   ) {
     const [allowedLatenessMs, earlyResultsMs] = [duration(options.allowedLateness), duration(options.earlyResults)]
     const what = typeof computes === "string" ? { aggregateKind: computes } : { aggregate: computes }

@@ -1,6 +1,7 @@
 /** Runs a job in a test, without a cluster and without Kafka. @module */
 import { Cells, column, decode, type Encoded, pack, toBuffer } from "./columns.js"
 import { warnOnce } from "./copies.js"
+import { SETTING } from "./edition.js"
 import { isOn } from "./environment.js"
 import {
   type Answer,
@@ -23,7 +24,6 @@ import { declines, retryOf } from "./policies.js"
 import type { Row } from "./reply.js"
 import { Hold } from "./testhold.js"
 import { join } from "./testjoins.js"
-import { SETTING } from "./edition.js"
 import { isWithdrawn, type Lags, lagsOf, unstamped } from "./testlabels.js"
 import { type Clock, type Host, type Item, type Keyed, window } from "./testwindows.js"
 

@@ -73,7 +73,9 @@ export function lagsOf(steps: Step[], strict: boolean, settings: Record<string, 
       ownLag: Number((window ?? join)?.allowedLatenessMs ?? 0) + grace,
       takesProvisional: takes,
       waits,
-      timeWait: keeps030(settings[SETTING]) ? 0 : Math.max(0, ...before.map(({ timeWait }) => timeWait), ...waits.map((wait) => wait?.longest ?? 0)),
+      timeWait: keeps030(settings[SETTING])
+        ? 0
+        : Math.max(0, ...before.map(({ timeWait }) => timeWait), ...waits.map((wait) => wait?.longest ?? 0)),
       provisional: makes || (takes && (isStateless(step) || (!!join && !by))),
     })
   }

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable, Iterable, Sequence
-from itertools import takewhile
 from contextlib import suppress
+from itertools import takewhile
 from typing import Any, Protocol
 
 from holdfast._proto import job_pb2 as job

@@ -8,6 +8,7 @@ import io.holdfast.time.*;
 import io.holdfast.types.Types;
 import java.io.IOException;
 import java.time.Duration;
+import java.util.Iterator;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.AfterEach;
@@ -172,6 +173,35 @@ class LocalJobsTest extends FlinkJobs {
         input.stream().filter(event -> event.number() == 1).keyBy(Event::key).map(function);
         assertTrue(assertThrows(IllegalStateException.class, () -> send("a", 0, 0)).getMessage().contains("call keyBy"));
         assertTrue(assertThrows(IllegalStateException.class, () -> send("a", 0, 1)).getMessage().contains("get it in open"));
+    }
+
+    private static final class Sweep extends RichMapFunction<Event, String> {
+        private transient MapState<Integer, Integer> map;
+
+        @Override
+        public void open(OpenContext context) {
+            map = getRuntimeContext().getMapState(new MapStateDescriptor<>("map", Types.INT, Types.INT));
+        }
+
+        @Override
+        public String map(Event event) throws Exception {
+            map.putAll(Map.of(1, 10, 2, 20, 3, 30));
+            removeFirst(map.keys().iterator());
+            removeFirst(map.values().iterator());
+            return map.entries().toString();
+        }
+
+        private static void removeFirst(Iterator<Integer> parts) {
+            parts.next();
+            parts.remove();
+        }
+    }
+
+    @Test
+    void entriesAreRemovedThroughKeysAndValues() throws Exception {
+        List<?> left = test.output(input.stream().keyBy(Event::key).map(new Sweep()));
+        send("a", 0, 1);
+        assertEquals(List.of("[3=30]"), left);
     }
 
     private static final class Revisions extends ProcessWindowFunction<Event, String, String, TimeWindow> {

@@ -1,0 +1,38 @@
+"""Versions are compared by the class of their keys, even without key_type."""
+
+import json
+from dataclasses import dataclass
+from typing import Any
+
+import pytest
+
+import holdfast as hf
+from holdfast.testing import StreamTest
+
+
+@dataclass(frozen=True)
+class Account:
+    user: str
+
+
+@dataclass(frozen=True)
+class Hidden:
+    user: str
+
+
+def annotated(user: str) -> Account:
+    return [Account(user)][0]
+
+
+@pytest.mark.parametrize("selector", [annotated, Account, lambda user: Account(user)])
+def test_the_key_function_shows_the_class(selector: Any) -> None:
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    env.from_collection(["ann"]).key_by(selector).reduce(max, uid="last").print()
+    (operator,) = (one for one in env.job_spec("job").operators if one.uid == "last")
+    assert [field["name"] for field in json.loads(operator.schemas["keys"])["fields"]] == ["user"]
+
+
+def test_a_class_that_nothing_shows_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+    keys = {"ann": Hidden("ann")}
+    StreamTest(lambda users: users.key_by(keys.get).reduce(max)).send("ann")
+    assert "key_type=Hidden" in caplog.text
