@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import dataclasses
+import logging
 from collections.abc import Mapping, Sequence
+from datetime import timedelta
 from typing import Any
 
 from ._proto import job_pb2 as job
@@ -15,7 +17,8 @@ from .datastream import DataStream, _Returned, _same, operate
 from .engine.chain.graph import Graph, Input, Node
 from .engine.chain.resultflow import is_provisional
 from .engine.edgecodec.crossing import Typed
-from .engine.rowcodec.columns import row_type_of
+from .engine.rowcodec.columns import columns_of, row_type_of
+from .engine.rowcodec.rowforms import branches_of
 from .engine.rowcodec.rows import reader_of
 from .engine.rowcodec.rowvalues import to_json, to_row
 from .engine.statecodec.typewalk import parts
@@ -23,6 +26,8 @@ from .engine.transport.sinks import ProducerRecord
 from .errors import JobProgramError
 
 Key = str | Sequence[str] | None
+
+log = logging.getLogger("holdfast")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -87,7 +92,9 @@ def _add_input(env: Graph, uid: str, name: str, given: DataStream | SqlInput) ->
         login = {f"source.{option}": value for option, value in source.properties.items()}
         return _declare(env, uid, "sql-input", {"name": name, "table": ", ".join(source.paths), **login}, [])
     listed = next(map(type, _collection_of(stream._node) or ()), None)
-    properties = _described(table.type or stream._type() or stream._annotated() or listed)
+    type_ = table.type or stream._type() or stream._annotated() or listed
+    _warn_of_durations(name, type_)
+    properties = _described(type_)
     if not properties["columns"]:
         raise JobProgramError(f"the input {name!r} of a query needs the class of its rows: write SqlInput(stream, Order)")
     bounded = all(_is_of_collections(part.node) for part in stream._inputs)
@@ -96,6 +103,12 @@ def _add_input(env: Graph, uid: str, name: str, given: DataStream | SqlInput) ->
         stream = stream.final(uid=f"{uid}-final")
     edges = [Input(part.node, tag=part.tag, crossing=_Rows(uid)) for part in stream._inputs]
     return _declare(env, uid, "sql-input", properties, edges)
+
+
+def _warn_of_durations(name: str, type_: Any) -> None:
+    for column in columns_of(changed_type(type_) or type_):
+        if timedelta in branches_of(column.hint):
+            log.warning("a query sees the duration %s.%s as text; cast it to interval to compare or sort it", name, column.name)
 
 
 def _collection_of(node: Node) -> list[Any] | None:

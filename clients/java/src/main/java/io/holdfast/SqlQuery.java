@@ -40,6 +40,7 @@ public final class SqlQuery {
 
     /** Adds a stream of rows as a table. With a key, each row replaces the earlier row of its key. */
     public <T> SqlQuery input(String name, DataStream<T> rows, Class<T> type, String... key) {
+        RowColumns.warnOfDurations(name, type);
         return add(name, new Table(declared("sql-input", type, false, key), rows));
     }
 
@@ -52,6 +53,7 @@ public final class SqlQuery {
         Node source = changes.edges.size() == 1 && decoder.input() != null ? decoder.input().from() : decoder;
         ConnectorSource table = source.step.getConnectorSource();
         if (!table.getConnector().equals("postgres")) {
+            RowColumns.warnOfDurations(name, type);
             return add(name, new Table(declared("sql-input", type, true, key), changes));
         }
         BuiltIn.Builder followed = BuiltIn.newBuilder().setName("sql-input");

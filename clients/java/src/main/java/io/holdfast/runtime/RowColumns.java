@@ -27,6 +27,15 @@ public final class RowColumns {
         return declaration(Rows.MAPPER.constructType(type), List.of());
     }
 
+    /** Warns about each duration in the rows of a query's input. */
+    public static void warnOfDurations(String input, Type type) {
+        of(Rows.MAPPER.constructType(type)).forEach((name, field) -> {
+            if (field.hasRawClass(java.time.Duration.class)) {
+                Warnings.once("a query sees the duration " + input + "." + name + " as text; cast it to interval to compare or sort it");
+            }
+        });
+    }
+
     /** Returns the type of each column, keyed by column name and in field order. */
     static Map<String, JavaType> of(JavaType type) {
         Map<String, JavaType> columns = new LinkedHashMap<>();
