@@ -58,6 +58,9 @@ func addBuiltIn[K, T, OUT any](s *chain.KeyedStream[K, T], uid string, call *bui
 			}
 		})
 	out.Node.Ends = true
+	if codec, err := statecodec.New[T](); err == nil { // Open reports the error
+		results.Node.ValueSchema = codec.Schema
+	}
 	out.Node = results.Node // settings applied to the stream configure the built-in operator
 	return &DataStream[OUT]{out}
 }

@@ -29,15 +29,27 @@ func UncheckedStates(before []*holdfastv1.Operator, spec *holdfastv1.JobSpec) []
 }
 
 func uncheckedOf(was, now *holdfastv1.Operator) (names []string) {
-	described := now.Schemas["values"] != "" || now.Schemas["accumulators"] != "" || len(now.Definition.GetAggregates()) > 0
+	described := now.Schemas["values"] != "" || now.Schemas["accumulators"] != ""
 	for _, kept := range keptStates(was, now) {
 		keys := kept.declared == nil && kept.name == keysPart && describesNothing(now.Schemas[keysPart])
-		values := !described && (hasUnknownFields(now.States, kept) || hasUnknownFields(now.OperatorStates, kept))
-		if keys || values {
+		values := !described && len(now.Definition.GetAggregates()) == 0 && (hasUnknownFields(now.States, kept) || hasUnknownFields(now.OperatorStates, kept))
+		accumulators := kept.declared == nil && kept.name == "accumulators" && !described && hasOwnJSONAccumulators(now)
+		if keys || values || accumulators {
 			names = append(names, now.Uid+"/"+kept.name)
 		}
 	}
 	return names
+}
+
+// hasOwnJSONAccumulators reports whether a window stores JSON that a function of the program has made.
+func hasOwnJSONAccumulators(o *holdfastv1.Operator) bool {
+	isOwn := func(a *holdfastv1.AggregateDefinition) bool {
+		return a.GetKind() == "reduce" || a.GetKind() == "aggregate"
+	}
+	isJSON := func(d *holdfastv1.StateDescriptor) bool {
+		return d.GetName() == "windows-json" || d.GetType() == "json" && d.GetSchema() == ""
+	}
+	return slices.ContainsFunc(o.Definition.GetAggregates(), isOwn) && slices.ContainsFunc(o.States, isJSON)
 }
 
 // hasUnknownFields reports whether the new version declares a kept state as JSON without a schema.

@@ -504,6 +504,7 @@ class KeyedStream(DataStream):
 
     def _built_in(self, call: BuiltInCall, uid: str) -> DataStream:
         node, taker = add_built_in(self._env, self._inputs, call, self._stored_form(), uid)
+        node.stored_type = self._stored_type()
         for added in (node, taker):
             plan(added, strict=False)  # enough to tell whether a sink after it needs `final`
         if call.result is None:

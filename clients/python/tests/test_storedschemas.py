@@ -1,4 +1,4 @@
-"""Versions are compared by the class of their keys, even without key_type."""
+"""Versions are compared by the classes that operators store without a declared state."""
 
 import json
 from dataclasses import dataclass
@@ -36,3 +36,15 @@ def test_a_class_that_nothing_shows_is_reported(caplog: pytest.LogCaptureFixture
     keys = {"ann": Hidden("ann")}
     StreamTest(lambda users: users.key_by(keys.get).reduce(max)).send("ann")
     assert "key_type=Hidden" in caplog.text
+
+
+def test_windows_and_built_in_operators_describe_what_they_store() -> None:
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    source = hf.KafkaSource("accounts", {"bootstrap.servers": "unused:1"})
+    accounts = env.from_source(source, hf.JsonDeserializationSchema(Account)).key_by(str)
+    accounts.count_window(2).reduce(max, uid="reduce").print()
+    accounts.count_window(2).count(uid="count").print()
+    accounts.distinct(1000, uid="distinct").print()
+    operators = env.job_spec("job").operators
+    found = [(one.uid, part) for one in operators for part, schema in one.schemas.items() if '"user"' in schema]
+    assert found == [("reduce", "accumulators"), ("distinct", "values")]

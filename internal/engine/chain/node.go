@@ -25,6 +25,8 @@ type Node struct {
 	Declares *holdfastv1.BuiltIn
 	// States are the states of an operator that runs elsewhere.
 	States []*holdfastv1.StateDescriptor
+	// ValueSchema describes the fields of the values that a built-in operator stores, or is empty.
+	ValueSchema string
 	// Plan opens a copy of the operator's function to find out which states the function declares. Plan is nil if there is no
 	// function.
 	Plan func(op *Operator) error

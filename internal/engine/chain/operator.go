@@ -21,6 +21,8 @@ type Operator struct {
 	Log     *slog.Logger
 	Opened  bool
 	States  []*holdfastv1.StateDescriptor
+	// AccumulatorSchema describes the fields of a window's accumulators, or is empty.
+	AccumulatorSchema string
 	// operatorStates are the declared operator states.
 	operatorStates []*holdfastv1.OperatorStateDescriptor
 	contents       []func() []byte

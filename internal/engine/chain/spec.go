@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -94,6 +95,8 @@ func (g *Graph) DescribeOperator(jobName string, n *Node) (*holdfastv1.Operator,
 			return nil, err
 		}
 		op.States, op.OperatorStates, n.Timed = append(ctx.States, ctx.timerStates()...), ctx.operatorStates, ctx.Timed
+		op.Schemas = map[string]string{"accumulators": ctx.AccumulatorSchema, "values": n.ValueSchema}
+		maps.DeleteFunc(op.Schemas, func(_, schema string) bool { return schema == "" })
 	}
 	op.BuiltIn = n.Declares
 	if n.Elsewhere != nil && n.Declares == nil {

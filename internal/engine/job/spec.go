@@ -46,7 +46,9 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 		return nil, fmt.Errorf("the job cannot run: %w", err)
 	}
 	for _, o := range spec.Operators {
-		o.Schemas = e.schemas[o.Uid]
+		if e.onNode != nil {
+			o.Schemas = e.schemas[o.Uid]
+		}
 	}
 	if notice := e.ProvisionalNotice(); notice != "" {
 		e.Log.Warn(notice)

@@ -82,6 +82,7 @@ func (a *Aggregated[T, ACC, OUT]) Open(op *chain.Operator) (string, error) {
 	}
 	var err error
 	a.codec, err = state.CodecOf[ACC](op, "windows", 0, nil)
+	op.AccumulatorSchema = a.codec.Schema
 	return a.codec.Name, err
 }
 
@@ -189,6 +190,7 @@ type Reduced[T any] struct {
 func (r *Reduced[T]) Open(op *chain.Operator) (string, error) {
 	var err error
 	r.codec, err = state.CodecOf[T](op, "windows", 0, nil)
+	op.AccumulatorSchema = r.codec.Schema
 	return r.codec.Name, err
 }
 

@@ -119,6 +119,7 @@ class Accumulators:
         self.result: Callable[[Any], Any]
         self.combines = all(part.combines for part in self._parts)
         self.merges = all(part.kind not in ("aggregate", "values") for part in self._parts)  # the program's own may lack `merge`
+        self.stored_type = None if all(part.kind in ("count", "values", "average") for part in self._parts) else type_
         self.only_counts = not names and self._parts[0].kind == "count"
         if names:
             self._labels = [f"{name}:{part.kind}" for name, part in zip(names, self._parts)]

@@ -14,7 +14,7 @@ from holdfast.asynccalls import AsyncMap
 from holdfast.engine.edgecodec.crossing import Crossing, Head, Pickled, Reread, Typed, arrived
 from holdfast.engine.statecodec.codec import Codec
 from holdfast.engine.statecodec.copies import copied, copied_all
-from holdfast.engine.statecodec.stateschema import schema_of_keys
+from holdfast.engine.statecodec.stateschema import schema_of_keys, schema_of_stored
 from holdfast.errors import JobProgramError
 from holdfast.functions import OutputTag, instance
 from holdfast.policies import RecordErrors
@@ -94,6 +94,7 @@ class Node:
     enter: Callable[[Task], None] | None = None  # builds the chain of a source whose records the program does not deserialize
     follows: Node | None = None  # for the source of a topic between two parts, the topic's sink
     serves: Node | None = None  # the sink that this operator serves, and whose settings it shares
+    stored_type: Any = None  # of the values that a built-in operator stores, if it is known
     holds_for_operator: bool = False  # it is the implicit hold of its only consumer, which is not a sink
     functions: tuple[job.FunctionKind, ...] = ()  # the kind of the program's function, for warnings about changes
     flow: Flow = dataclasses.field(default_factory=Flow)
@@ -228,6 +229,8 @@ class Node:
             if isinstance(function, AsyncMap) and (operator.states or operator.operator_states):
                 raise JobProgramError(f"the calls of operator {self.uid!r} run concurrently, so it cannot have state")
             spec.states.extend(operator.states)
+            if accumulators := schema_of_stored(operator.accumulator_type):
+                spec.schemas["accumulators"] = accumulators
             for state in spec.states:
                 state.only_if_restored |= strict_time and state.name == WAITING
             self.flow.opaque |= bool(operator.operator_states)
@@ -239,6 +242,8 @@ class Node:
             spec.hold.CopyFrom(self.flow.hold)
         if self.built_in is not None:
             spec.built_in.CopyFrom(self.built_in)
+            if values := schema_of_stored(self.stored_type):
+                spec.schemas["values"] = values
         if self.elsewhere is not None:
             spec.MergeFrom(self.elsewhere)
         return spec

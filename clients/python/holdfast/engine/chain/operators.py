@@ -47,6 +47,7 @@ class Operator:
         self.flow = flow or Flow()
         self.subtask = task.subtask if task else (0, 1, 0)
         self.states: list[job.StateDescriptor] = []
+        self.accumulator_type: Any = None  # of a window, if the program declares it
         self.operator_states: list[tuple[job.OperatorStateDescriptor, Any]] = []
         self.keys = Keys(task.key_types.get(uid, "") if task else "")
         self.keys.adapt_to(self.flow.definition, self.flow.keeps_030)

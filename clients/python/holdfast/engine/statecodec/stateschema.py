@@ -14,6 +14,8 @@ from types import NoneType
 from typing import Any
 from uuid import UUID
 
+from holdfast.errors import JobProgramError
+
 from .typewalk import UNIONS, Known, Types, fields_of, parts
 
 Schema = dict[str, Any]
@@ -38,6 +40,17 @@ def schema_of(type_: Any, renamed: Mapping[str, str]) -> str:
     if schema["type"] == "any" or describer.left <= 0 or len(text) > MAX_BYTES:
         return ""
     return text
+
+
+def schema_of_stored(type_: Any) -> str:
+    """Returns the schema of the values that an operator stores without a declared state, or "" if they have no known parts."""
+    kind = parts(type_)[0]
+    if type_ is None or kind in _SCALARS:
+        return ""
+    try:
+        return schema_of(type_, {})
+    except (TypeError, NameError, JobProgramError):  # the type of a pickle may be any class
+        return ""
 
 
 def schema_of_keys(type_: Any) -> str:

@@ -71,6 +71,7 @@ class WindowOperator(TimedOperator):
         self._state: WindowState = operator.keyed_state(stored)
         self._former: WindowState | None = operator.former_state(OpenWindows("windows"))
         self._table = self._state.table
+        operator.accumulator_type = self._accumulators.stored_type
         by_arrival = operator.running and self._task.strict and self._fields != BLOCK
         self._contents = Contents(operator, plan, self._accumulators, by_arrival)
         self._inputs = self._contents.inputs
