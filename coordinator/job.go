@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/specv1"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // applySubmit creates a job, or joins the running job of that name (see the life of a job in docs/internals/architecture.md). The command
@@ -81,6 +82,9 @@ func (m *Machine) submitNext(index uint64, c *internalv1.SubmitJob, spec *holdfa
 	if c.NoTakeOver != nil && m.Has(feature.AccessRules) {
 		return refusal(c.NoTakeOver)
 	}
+	if m.yieldsToUser(c, cur) {
+		return refusal(jobStateError(cur, "it is being replaced or stopped"))
+	}
 	j := m.submitted(c, spec, cur)
 	if e := m.AdmitSubtasks(j, cur); e != nil {
 		return refusal(e)
@@ -105,6 +109,9 @@ func (m *Machine) submitted(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec, b
 		return m.newJob(c, spec)
 	}
 	overrides := keptOverrides(spec, before.GetOverrides(), m.ClusterVersion())
+	if c.Fresh && traits.IsSQL(spec) && m.Has(feature.SQLRebuilds) { // in the new plan, the uid may be that of an operator with one subtask
+		overrides = slices.DeleteFunc(overrides, func(o *holdfastv1.ParallelismOverride) bool { return slices.Contains(c.OwnParallelism, o.OperatorUid) })
+	}
 	j := m.newJob(c, ScaledSpec(spec, overrides))
 	j.Overrides, j.OwnParallelism, j.DeclaredBy = overrides, c.OwnParallelism, slices.Clone(before.GetDeclaredBy())
 	m.noteDeclaration(j, declaration(c, spec))

@@ -192,7 +192,7 @@ func originOf(j jobState) string {
 
 // stateNeeded reports whether the checkpoints of an ended job must be kept for other jobs.
 func (view *View) stateNeeded(j jobState) bool {
-	if next := view.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) {
+	if next := view.byID[j.ReplacedByJobId]; next != nil && !Ended(next.Status) && !wasRescaled(j, next) && !view.Rebuilds(next) {
 		return true // that job can still be rolled back to its starting state
 	}
 	return j.StateKept || slices.ContainsFunc(view.jobs, func(h jobState) bool { return originOf(h) == j.JobId })

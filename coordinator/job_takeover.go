@@ -63,6 +63,9 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	case next.FromTakeOver:
 		r = then(old, r)
 	}
+	if m.Rebuilds(next) {
+		m.dropChanges(old, r)
+	}
 	next.StoppedMs = stoppedAt(old, timeMs)
 	next.Candidate, next.BeganMs, next.Locked, next.OnTrial = false, timeMs, old.Locked, next.Reason == nil && CheckpointsEnabled(next)
 	next.AwaitsResults = next.OnTrial && m.Has(feature.WindowTrials) && !hasResults(next, nil)
@@ -94,6 +97,11 @@ func (m *Machine) takeOver(index uint64, old, next jobState, timeMs int64) *hold
 	m.settleOrigin(old)
 	if next.Rescales {
 		m.dropState(old) // takes effect when the next job has its own checkpoint
+	}
+	if m.Rebuilds(next) {
+		old.StateKept = false
+		m.settleEnded(old)
+		m.settleOrigin(old)
 	}
 	m.touch(next)
 	return nil

@@ -80,7 +80,7 @@ func (d *Driver) candidate(now time.Time, view *coordinator.View, next *internal
 	switch {
 	case old.Stopping && !coordinator.IsCut(old.Pending):
 		return nil // the candidate starts from the savepoint
-	case late, next.FromTakeOver, view.UndoDue(old, next), !coordinator.AnyRuns(old) && !coordinator.IsCut(old.Pending): // no subtask is left to complete any other pending checkpoint
+	case late, next.FromTakeOver, view.Rebuilds(next), view.UndoDue(old, next), !coordinator.AnyRuns(old) && !coordinator.IsCut(old.Pending): // no subtask is left to complete any other pending checkpoint
 		return &internalv1.Command{Command: &internalv1.Command_TakeOver{TakeOver: &internalv1.TakeOver{
 			JobId: next.JobId, ReplacesJobId: old.JobId, CheckpointId: old.LatestCompleted, TimeMs: now.UnixMilli(),
 		}}}
