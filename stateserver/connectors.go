@@ -62,8 +62,11 @@ func (s *Server) ClaimSinks(ctx context.Context, jobName, operatorUID string) {
 	s.publishers.Claim(ctx, jobName, operatorUID)
 }
 
-// describeFlow adds what only the leader knows to a job's description: the recent rates, and the replication slots.
+// describeFlow adds what only the leader knows to a job's description: the recent rates, the replication slots, and the state of results.
 func (s *Server) describeFlow(view *coordinator.View, d *holdfastv1.JobDescription) {
 	s.lead.DescribeFlow(view, d)
 	d.ReplicationSlots = s.upstream.SlotsOf(d.GetSummary().GetName())
+	if s.cfg.SQL != nil && d.Summary != nil {
+		d.Summary.Results = s.cfg.SQL.Status(view, d.Summary.JobId)
+	}
 }

@@ -6,6 +6,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/admin"
 	"github.com/holdfast-io/holdfast/stateserver/link"
@@ -16,6 +17,8 @@ type SQL interface {
 	admin.SQL
 	// Run runs this node's part of the jobs until ctx ends.
 	Run(ctx context.Context)
+	// Status returns the state of a job's results, or nil. It must not be changed.
+	Status(view *coordinator.View, jobID string) *holdfastv1.ResultStatus
 }
 
 // Link returns the node's access to the log.

@@ -19,7 +19,7 @@ var publicFields = map[protoreflect.Name]string{
 	"Elsewhere":               "input_type output_type",
 	"BuiltIn":                 "name properties",
 	"SqlOperator":             "description query",
-	"SqlScript":               "digest settings overrides",
+	"SqlScript":               "digest settings overrides database directory lineages",
 	"OperatorInput":           "operator_uid key_type",
 	"KeyType":                 "operator_uid type",
 	"StateDescriptor":         "name type map_key_type schema",
@@ -34,6 +34,7 @@ var publicFields = map[protoreflect.Name]string{
 
 	// A running job. A sink's problem identifies a record only by its number, and checkpoints_held quotes that problem.
 	"JobSummary":          "job_id name submission_id checkpoints_held release",
+	"ResultStatus":        "state",
 	"JobEvent":            "text",
 	"JobDescription":      "waits_for owner",
 	"Usage":               "subject",

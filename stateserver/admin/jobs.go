@@ -130,7 +130,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	}
 	warnings, e := output.CheckProperties(spec, version)
 	if e == nil {
-		e = j.s.checkSinks(ctx, spec)
+		e = j.s.checkSinks(ctx, spec, false)
 	}
 	if e != nil {
 		return nil, failure.Status(e)

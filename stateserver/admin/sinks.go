@@ -178,13 +178,13 @@ func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfa
 // checkSinks has the connectors validate the sinks of a submission. For a new job, the connectors also probe their targets (rule
 // K9). The probe is skipped when a process joins a running job, because the process must be able to start even if a target is
 // broken.
-func (s *Services) checkSinks(ctx context.Context, spec *holdfastv1.JobSpec) *holdfastv1.Error {
+func (s *Services) checkSinks(ctx context.Context, spec *holdfastv1.JobSpec, alwaysProbe bool) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if !connector.Published(o.Sink) {
 			continue
 		}
 		_, err := s.cfg.Connectors.CheckSink(o.Sink)
-		if err == nil && !s.goesOn(spec.Name) {
+		if err == nil && (alwaysProbe || !s.goesOn(spec.Name)) {
 			err = s.cfg.Connectors.Probe(ctx, o.Sink)
 		}
 		if err != nil {

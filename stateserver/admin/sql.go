@@ -101,8 +101,9 @@ func (p Planned) Describe(ctx context.Context, job string) (*holdfastv1.JobDescr
 	return d, err
 }
 
-// Check refuses a specification that Submit would refuse whatever the state of its job.
-func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec) error {
+// Check refuses a specification that Submit would refuse whatever the state of its job. With `probe`, it tries the targets of a job
+// that is running too.
+func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec, probe bool) error {
 	s := p.jobs.s
 	version, e := s.SettledVersion(ctx)
 	if e != nil {
@@ -118,7 +119,7 @@ func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec) error
 	if spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return failure.InvalidRequest("settings", "a SQL job needs checkpoints in a directory; set execution.checkpointing.dir on the nodes, or with SET")
 	}
-	return failure.Status(cmp.Or(checkSpecSize(spec), s.checkSinks(ctx, spec)))
+	return failure.Status(cmp.Or(checkSpecSize(spec), s.checkSinks(ctx, spec, probe)))
 }
 
 // Submit is like the call of that name, but accepts a plan.
@@ -131,20 +132,31 @@ func (p Planned) Abandon(ctx context.Context, job *holdfastv1.JobSummary) error 
 	if _, err := p.jobs.Cancel(ctx, &holdfastv1.CancelRequest{Job: job.GetName(), Purge: true}); err != nil && !coordinator.Ended(job.GetStatus()) {
 		return err
 	}
+	p.Forget(ctx, job.GetName())
+	return ctx.Err()
+}
+
+// Resume continues a suspended job.
+func (p Planned) Resume(ctx context.Context, job string) error {
+	_, err := p.jobs.Resume(ctx, &holdfastv1.ResumeRequest{Job: job})
+	return err
+}
+
+// Forget is like Abandon for the runs of a job that have ended.
+func (p Planned) Forget(ctx context.Context, name string) {
 	var commands []*internalv1.Command
 	p.jobs.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		for _, j := range view.JobRecords() {
-			if j.Spec.Name == job.GetName() && coordinator.Ended(j.Status) {
+			if j.Spec.Name == name && coordinator.Ended(j.Status) {
 				commands = append(commands, p.cleanUp(view, j)...)
 			}
 		}
 	})
 	for _, c := range commands {
 		if _, e := p.jobs.decide(ctx, c); e != nil { // the output may just have been published, or the run forgotten
-			p.jobs.s.log.Debug("a run of an abandoned job is not cleaned up", "job", job.GetName(), "err", e.Message)
+			p.jobs.s.log.Debug("a run of an abandoned job is not cleaned up", "job", name, "err", e.Message)
 		}
 	}
-	return ctx.Err()
 }
 
 // cleanUp returns the commands that drop what is left of an ended run.

@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/settings"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
@@ -16,9 +17,10 @@ import (
 
 // jobCatalog implements catalog.Catalog with the grants of one job.
 type jobCatalog struct {
-	table  *connector.Table
-	job    string
-	opened []*pgcatalog.Database
+	table *connector.Table
+	job   string
+	// `opened` has the connections by the text of their properties.
+	opened map[string]*pgcatalog.Database
 	// `denied` is the refusal of a secret or a place. It is the answer to the call, whatever the planner makes of it.
 	denied error
 }
@@ -35,11 +37,7 @@ func (c *jobCatalog) Database(ctx context.Context, properties map[string]string)
 
 // open connects to a database that the job may write or, unless `write` is set, read.
 func (c *jobCatalog) open(ctx context.Context, properties map[string]string, write bool) (*pgcatalog.Database, error) {
-	var login postgres.Login
-	if err := settings.Pick(properties, &login); err != nil {
-		return nil, err
-	}
-	address, err := login.Parse()
+	address, err := addressOf(properties)
 	if err != nil {
 		return nil, err
 	}
@@ -50,16 +48,37 @@ func (c *jobCatalog) open(ctx context.Context, properties map[string]string, wri
 	if err != nil {
 		return nil, err
 	}
+	key := fmt.Sprintf("%q", properties)
+	if db := c.opened[key]; db != nil {
+		return db, nil
+	}
+	if c.opened == nil {
+		c.opened = map[string]*pgcatalog.Database{}
+	}
 	db, err := pgcatalog.Open(ctx, properties, c.table.Env)
 	if err == nil {
-		c.opened = append(c.opened, db)
+		c.opened[key] = db
 	}
 	return db, err
 }
 
+func addressOf(properties map[string]string) (postgres.Database, error) {
+	var login postgres.Login
+	if err := settings.Pick(properties, &login); err != nil {
+		return postgres.Database{}, err
+	}
+	return login.Parse()
+}
+
+// placeOf returns the name of a database whose properties have been checked.
+func placeOf(properties map[string]string) string {
+	address, _ := addressOf(properties)
+	return address.Place()
+}
+
 // sameDatabase reports whether two logins are known to reach one database.
 func (c *jobCatalog) sameDatabase(ctx context.Context, a, b map[string]string) bool {
-	if a["url"] == b["url"] {
+	if placeOf(a) == placeOf(b) {
 		return true
 	}
 	first, err := c.open(ctx, a, false)

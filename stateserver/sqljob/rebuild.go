@@ -2,18 +2,13 @@ package sqljob
 
 import (
 	"cmp"
-	"context"
-	"fmt"
 	"maps"
 	"regexp"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // continues reports whether a plan can continue from the state of an earlier one.
@@ -68,39 +63,4 @@ func onlyDirect(p *planv1.Plan, from *planv1.Operator, relation int) bool {
 		}
 	}
 	return true
-}
-
-// rebuildWarnings names what a rebuild cannot make right.
-func (x *submission) rebuildWarnings(ctx context.Context, p *planv1.Plan) (warnings []string) {
-	for _, o := range p.GetOperators() {
-		if topic := x.shortenedTopic(ctx, o); topic != "" {
-			warnings = append(warnings, fmt.Sprintf("the topic %s is not read from its first offset, so the new results lack its older records", topic))
-		}
-		for _, r := range o.GetGate().GetResults() {
-			if !r.GetOwned() && !traits.OfNamedSink(o.GetGate().GetConnector().GetName()).GetInProgram() {
-				warnings = append(warnings, fmt.Sprintf("%s is not a materialized view, so it keeps the rows that the earlier job wrote", r.GetName()))
-			}
-		}
-	}
-	return warnings
-}
-
-// shortenedTopic returns a topic of a source that has lost its beginning, or "" if there is none or Kafka does not say.
-func (x *submission) shortenedTopic(ctx context.Context, o *planv1.Operator) string {
-	if o.GetSource().GetConnector().GetName() != "kafka" {
-		return ""
-	}
-	ctx, cancel := context.WithTimeout(ctx, 3*time.Second)
-	defer cancel()
-	src, err := openSource(ctx, x.node, x.response.Name, o)
-	if err != nil {
-		return ""
-	}
-	splits, _ := src.DiscoverSplits(ctx, source.DiscoverOptions{ResolveOffsets: true}) // the job itself reports an error
-	for _, split := range splits {
-		if split.StartOffset > 0 {
-			return split.Topic
-		}
-	}
-	return ""
 }

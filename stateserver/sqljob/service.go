@@ -6,6 +6,7 @@ import (
 	"errors"
 	"log/slog"
 	"strings"
+	"sync"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
@@ -45,10 +46,14 @@ type Config struct {
 }
 
 // Service is the SQL of one node.
-type Service struct{ cfg Config }
+type Service struct {
+	cfg Config
+	// `statuses` has the *holdfastv1.ResultStatus of each supervised job, by its id.
+	statuses sync.Map
+}
 
 // New creates the service.
-func New(cfg Config) *Service { return &Service{cfg} }
+func New(cfg Config) *Service { return &Service{cfg: cfg} }
 
 // refuse returns the status for an error of a script. A status stays as it is.
 func refuse(err error, script string) error {

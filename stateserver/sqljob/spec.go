@@ -63,7 +63,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 // releaseOf returns the current job's release if the script and its settings are the same. Any other submission is a new release, even if an
 // earlier generation had it: no process could stand by for that one.
 func (x *submission) releaseOf(script *holdfastv1.SqlScript) string {
-	if x.alive() {
+	if x.alive() && !x.rebuilds() {
 		current := x.current.GetSpec().GetOperators()[0].GetSql().GetScript()
 		if current.GetDigest() == script.GetDigest() && maps.Equal(current.GetOverrides(), script.GetOverrides()) {
 			return x.current.GetSummary().GetRelease()
@@ -135,6 +135,13 @@ func (x *submission) describeSource(ctx context.Context, planned *planv1.Operato
 
 // secretProperty matches the properties whose values must not be stored.
 var secretProperty = regexp.MustCompile(`password|secret|passphrase|token$|key\.pem$|keystore\.key$|keytab|jaas|user-?\.?info|oauthbearer\.config`)
+
+// urlWithPassword matches a URL that has a password.
+var urlWithPassword = regexp.MustCompile(`://[^/@]*:[^/]*@|[?&]password=`)
+
+func isSecret(key, text string) bool {
+	return secretProperty.MatchString(key) && !connector.IsReference(text) || urlWithPassword.MatchString(text)
+}
 
 func checkSecrets(properties map[string]string) error {
 	for key, text := range properties {

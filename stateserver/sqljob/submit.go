@@ -4,27 +4,36 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// submission is one call of SubmitSql.
+// submission is one call of SubmitSql, or one repair.
 type submission struct {
-	node     Node
-	request  *holdfastv1.SubmitSqlRequest
-	response *holdfastv1.SubmitSqlResponse
-	catalog  *jobCatalog
-	// `current` is the newest job of the name, or nil.
+	node       Node
+	request    *holdfastv1.SubmitSqlRequest
+	response   *holdfastv1.SubmitSqlResponse
+	catalog    *jobCatalog
+	registries map[*planv1.Operator]*postgres.Registry
+	// `current` is the newest job of the name, or nil. `before` is its plan, unless it has nothing to continue.
 	current *holdfastv1.JobDescription
+	before  *stored
+	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
+	repairs, unasked bool
 }
 
 // Submit runs a script.
@@ -34,20 +43,55 @@ func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_
 	if err != nil && !r.GetRemove() {
 		return nil, refuse(err, r.GetText())
 	}
-	name = cmp.Or(r.GetName(), name, fmt.Sprintf("select-%.4x", sha256.Sum256([]byte(r.GetRequestId()))))
-	if e := access.Require(ctx, access.RunJobs, name); e != nil {
-		return nil, failure.Status(e)
-	}
-	node := s.cfg.Node()
-	x := &submission{node: node, request: r, response: &holdfastv1.SubmitSqlResponse{Name: name}, catalog: &jobCatalog{table: node.Connectors(), job: name}}
-	defer x.catalog.close()
-	if x.current, err = node.Planned().Describe(ctx, name); err != nil {
+	x, err := newSubmission(ctx, s.cfg.Node(), r, cmp.Or(r.GetName(), name, fmt.Sprintf("select-%.4x", sha256.Sum256([]byte(r.GetRequestId())))))
+	if err != nil {
 		return nil, err
 	}
-	if err := x.run(ctx); err != nil {
+	defer x.close()
+	if name, err = x.qualifiedName(ctx); name != "" {
+		qualified := proto.CloneOf(r)
+		qualified.Name = name
+		return s.Submit(ctx, qualified)
+	}
+	if err == nil {
+		err = x.run(ctx)
+	}
+	if err != nil {
 		return nil, cmp.Or(x.catalog.denied, refuse(err, r.GetText()))
 	}
 	return x.response, nil
+}
+
+func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlRequest, name string) (x *submission, err error) {
+	if e := access.Require(ctx, access.RunJobs, name); e != nil {
+		return nil, failure.Status(e)
+	}
+	x = &submission{
+		node: node, request: r, response: &holdfastv1.SubmitSqlResponse{Name: name}, catalog: &jobCatalog{table: node.Connectors(), job: name},
+		registries: map[*planv1.Operator]*postgres.Registry{},
+	}
+	if x.current, err = node.Planned().Describe(ctx, name); err != nil {
+		return nil, err
+	}
+	found, err := readStored(x.current.GetSpec().GetOperators())
+	if err != nil && !r.GetRebuild() && !r.GetRemove() {
+		return nil, refuse(err, "")
+	}
+	if found != nil && !x.startsAfresh(found) {
+		x.before = found
+	}
+	return x, nil
+}
+
+func (x *submission) close() {
+	x.catalog.close()
+	for _, registry := range x.registries {
+		registry.Close()
+	}
+}
+
+func (x *submission) warnf(format string, args ...any) {
+	x.response.Warnings = append(x.response.Warnings, strings.ToValidUTF8(fmt.Sprintf(format, args...), "?"))
 }
 
 func (x *submission) run(ctx context.Context) error {
@@ -65,26 +109,49 @@ func (x *submission) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	digest := digestOf(x.request)
-	if earlier != nil && earlier.script.GetDigest() == digest {
+	switch isSame := earlier != nil && earlier.script.GetDigest() == digestOf(x.request); {
+	case isSame && earlier == x.before:
+		return x.repeat(ctx, earlier)
+	case isSame:
 		return x.submit(ctx, earlier, earlier)
 	}
+	next, err := x.compile(ctx)
+	if next == nil {
+		return err
+	}
+	return x.submit(ctx, next, earlier)
+}
+
+// compile plans the script. It returns no plan for EXPLAIN and DROP, which it runs.
+func (x *submission) compile(ctx context.Context) (*stored, error) {
 	script, err := plan.Compile(ctx, plan.Request{
 		Text: x.request.GetText(), Job: x.response.Name, Database: x.request.GetDatabase(), Directory: x.request.GetDirectory(), Catalog: x.catalog,
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
 	x.response.Warnings = script.Warnings
 	switch {
 	case script.Explain:
 		x.response.Explanation = plan.Explain(script.Plan)
-		return nil
+		return nil, nil
 	case script.Plan == nil:
-		return x.drop(ctx, script.Drop)
+		return nil, x.drop(ctx, script.Drop)
 	}
-	kept := &holdfastv1.SqlScript{Digest: digest, Settings: script.Settings, Definitions: definitionsOf(x.request.GetText(), script.Plan)}
-	return x.submit(ctx, &stored{plan: script.Plan, script: kept}, earlier)
+	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: definitionsOf(x.request.GetText(), script.Plan)}
+	s := &stored{plan: script.Plan, script: kept}
+	if !feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) {
+		return s, nil
+	}
+	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= maxStored {
+		kept.Text = text
+		kept.Database = x.request.GetDatabase()
+		kept.Directory = x.request.GetDirectory()
+	}
+	if kept.Lineages, err = x.lineagesOf(ctx, s); err != nil {
+		return nil, err
+	}
+	return s, nil
 }
 
 func digestOf(r *holdfastv1.SubmitSqlRequest) string {
@@ -107,63 +174,19 @@ func (x *submission) earlier(ctx context.Context) (*stored, error) {
 	if x.request.GetRebuild() {
 		return nil, nil
 	}
-	found, err := readStored(x.current.GetSpec().GetOperators())
-	if found == nil || x.startsAfresh(found) {
-		return nil, err
-	}
-	return found, nil
+	return x.before, nil
 }
 
 // startsAfresh reports whether the current job has nothing to continue.
 func (x *submission) startsAfresh(current *stored) bool {
-	if x.alive() {
-		return false
-	}
-	kept := false
-	x.node.Link().Read(func(view *coordinator.View, _ *keyed.Store) {
-		kept = view.JobRecord(x.current.GetSummary().GetJobId()).GetStateKept()
-	})
-	return !kept || current.bounded() || current.terminal() != nil
+	return !x.alive() && (!x.keepsState(x.current) || current.bounded() || current.terminal() != nil)
 }
 
-// submit submits a plan. It continues the state of the plan `earlier`, unless that is nil.
-func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
-	name := x.response.Name
-	switch {
-	case x.current != nil && !traits.IsSQL(x.current.GetSpec()):
-		return fmt.Errorf("the job %s belongs to a program; give this one another name with --name", name)
-	case earlier != nil && !continues(next.plan, earlier.plan):
-		return fmt.Errorf("the state of the job %s belongs to another query; --rebuild reads the sources again, and then replaces the results", name)
-	case earlier == nil && x.request.GetSettings()[savepointKey] != "":
-		return errors.New("the savepoint is not that of a SQL job")
-	}
-	request, err := x.requestFor(ctx, next)
-	if err != nil {
-		return err
-	}
-	if err := x.node.Planned().Check(ctx, request.Spec); err != nil {
-		return err
-	}
-	if earlier == nil {
-		if err := x.setIdentities(ctx, next.plan); err != nil {
-			return err
-		}
-	}
-	if x.request.GetRebuild() && x.current != nil {
-		if err := x.abandon(ctx, x.current); err != nil {
-			return err
-		}
-		x.response.Warnings = append(x.response.Warnings, x.rebuildWarnings(ctx, next.plan)...)
-	}
-	request.Fresh = earlier == nil && x.current != nil
-	submitted, err := x.node.Planned().Submit(ctx, request)
-	if err != nil {
-		return err
-	}
-	x.answer(next, submitted.GetJobId())
-	x.response.Joined = submitted.GetJoined()
-	x.response.Warnings = append(x.response.Warnings, submitted.GetWarnings()...)
-	return nil
+func (x *submission) keepsState(d *holdfastv1.JobDescription) (kept bool) {
+	x.node.Link().Read(func(view *coordinator.View, _ *keyed.Store) {
+		kept = view.JobRecord(d.GetSummary().GetJobId()).GetStateKept()
+	})
+	return kept
 }
 
 func (x *submission) answer(s *stored, jobID string) {

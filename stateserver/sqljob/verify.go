@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgverify"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
@@ -122,9 +121,8 @@ func (v *verification) addResult(gate *planv1.Operator, side int) {
 
 // begin takes the snapshots, and then checks that the job is still the same and has skipped nothing.
 func (v *verification) begin(ctx context.Context) (*pgverify.Comparison, error) {
-	c, name := v.source.GetSource().GetConnector(), v.catalog.job
-	owner := connector.Owner{ClusterID: v.node.Link().ClusterID(), JobName: name, OperatorUID: v.source.Uid}
-	source, err := connector.ForSource(connector.Spec{Connector: c.Name, Topics: c.Topics, Properties: withEdition(c.Properties), Owner: owner, SQL: v.source})
+	name := v.catalog.job
+	source, err := sourceSpec(v.node, name, v.source)
 	if err != nil {
 		return nil, err
 	}

@@ -42,8 +42,11 @@ type workers struct {
 	running sync.WaitGroup
 }
 
-// Run opens slots for SQL jobs until ctx ends.
+// Run opens slots for SQL jobs, and supervises them while the node leads, until ctx ends.
 func (s *Service) Run(ctx context.Context) {
+	var supervising sync.WaitGroup
+	defer supervising.Wait()
+	supervising.Go(func() { s.superviseAll(ctx) })
 	if s.cfg.NoWorkers {
 		return
 	}

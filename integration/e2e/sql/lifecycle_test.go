@@ -87,16 +87,16 @@ func TestLife_OfAView(t *testing.T) {
 	require.NoError(t, r.cluster.Cancel("totals"))
 	r.db.Query(t, "DELETE FROM sales WHERE id = 4")
 	r.submit("totals", script, "--from-savepoint", old)
-	r.awaitDescribed("totals", "--rebuild")
-	r.submit("totals", salesScript, "--rebuild")
 	r.change("SELECT")
+	r.submit("totals", salesScript, "--rebuild")
+	r.change("INSERT INTO sales VALUES (5, 4, 2)")
 
 	r.submit("totals", "DROP MATERIALIZED VIEW totals")
 	expectNothingLeft(t, r.db)
 	r.await("the table to be gone", "SELECT to_regclass('totals') IS NULL")
 }
 
-func TestLife_AReplacedViewNeedsARebuild(t *testing.T) {
+func TestLife_AReplacedViewIsPlannedAgain(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, harness.Options{Size: 1})
 	// The text of the constants depends on a session's settings.
@@ -112,10 +112,6 @@ func TestLife_AReplacedViewNeedsARebuild(t *testing.T) {
 	r.change(views + "; UPDATE sales SET cents = 4 WHERE id = 1")
 
 	r.db.Query(t, "CREATE OR REPLACE VIEW inner_sales AS SELECT * FROM sales WHERE shop = 2")
-	r.awaitDescribed("totals", "SUSPENDED")
-	r.awaitDescribed("totals", `"inner_sales" has changed`)
-	r.awaitDescribed("totals", "--rebuild")
-	r.submit("totals", script, "--rebuild")
 	r.await("the rows of the new definition", equal("SELECT shop, n FROM totals", "VALUES (2, 2)"))
 }
 

@@ -50,7 +50,7 @@ func (b *binder) insert(s *ast.InsertStmt) error {
 	if err != nil {
 		return err
 	}
-	b.script.Name = cmp.Or(b.script.Name, jobName(s.Relation.Relname))
+	b.script.Name = cmp.Or(b.script.Name, JobName(s.Relation.Relname))
 	o := &logical.Output{Table: to, SortOffset: q.sortOffset, Offset: offset}
 	if len(to.Key) == 0 {
 		if q.unsortable != nil {

@@ -23,11 +23,42 @@ func Outline(text string) (name string, selects bool, _ error) {
 			name = cmp.Or(name, parts[len(parts)-1])
 		}
 	}
-	return jobName(name), selects, err
+	return JobName(name), selects, err
 }
 
-// jobName turns the name of a table into a valid name of a job. If characters must be replaced, a checksum keeps names apart.
-func jobName(table string) string {
+// FirstResult returns the schema, if it is given, and the name of a script's first materialized view or target of INSERT.
+func FirstResult(text string) (schema, name string) {
+	statements, _ := parse(text) // Outline reports the error
+	for _, s := range statements {
+		n := cmp.Or(s.Stmt.GetExplainStmt().GetQuery(), s.Stmt)
+		if v := cmp.Or(n.GetCreateTableAsStmt().GetInto().GetRel(), n.GetInsertStmt().GetRelation()); v != nil {
+			return v.Schemaname, v.Relname
+		}
+	}
+	return "", ""
+}
+
+// WithoutSecrets returns the statements of a valid script, or "" if one of them has an option that must not be stored.
+func WithoutSecrets(script string, isSecret func(key, text string) bool) string {
+	statements, _ := parse(script)
+	var text strings.Builder
+	secret := false
+	for _, s := range statements {
+		visitNodes(s.Stmt, func(node any) {
+			option, ok := node.(*ast.DefElem)
+			secret = secret || ok && isSecret(option.Defname, option.Arg.GetString_().GetSval())
+		})
+		rest := script[s.StmtLocation:]
+		text.WriteString(rest[:cmp.Or(int(s.StmtLen), len(rest))] + "\n;")
+	}
+	if secret {
+		return ""
+	}
+	return text.String()
+}
+
+// JobName turns the name of a table into a valid name of a job. If characters must be replaced, a checksum keeps names apart.
+func JobName(table string) string {
 	if table == "" || jobname.Valid(table) {
 		return table
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -86,7 +87,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 		return err
 	}
 	name := b.qualify(v.Schemaname, v.Relname)
-	b.script.Name = cmp.Or(b.script.Name, jobName(name.name))
+	b.script.Name = cmp.Or(b.script.Name, JobName(name.name))
 	if err := b.checkOwner(name, v.Location); err != nil {
 		return err
 	}
@@ -94,7 +95,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	if err != nil {
 		return err
 	}
-	if err := checkReserved(q.names, v.Location); err != nil {
+	if err := checkReserved(slices.DeleteFunc(slices.Clone(q.names), isKeyOfView), v.Location); err != nil {
 		return err
 	}
 	t := &foreignTable{server: b.home, Table: catalog.Table{Schema: name.schema, Name: name.name, Columns: q.columns()}}
@@ -105,6 +106,9 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	q.node.Uses++
 	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location})
 }
+
+// isKeyOfView reports whether a column may be the surrogate key of another view, as SELECT * has it.
+func isKeyOfView(column string) bool { return strings.TrimRight(column, "_") == tuple.SurrogateKey }
 
 func checkReserved(columns []string, offset int32) error {
 	for _, name := range columns {
@@ -136,7 +140,7 @@ func (b *binder) checkOwner(name tableName, offset int32) error {
 	case t.Job == "":
 		return refusal.At(offset, duplicateTable, "relation %q already exists, and Holdfast did not create it", name.name).
 			WithHint("choose another name, or write to the table with INSERT")
-	case t.Job != cmp.Or(b.request.Job, b.script.Name):
+	case t.Job != cmp.Or(b.request.Job, b.script.Name) && t.Job != catalog.UnknownJob:
 		return refusal.At(offset, duplicateTable, "the materialized view %q belongs to the job %q", name.name, t.Job).
 			WithHint("pass that job's name as --name, or drop the view first")
 	}
@@ -168,6 +172,9 @@ func (b *binder) dropView(parts []string, mayBeMissing bool) error {
 	}
 	name := tableName{strings.Join(parts[:len(parts)-1], ""), parts[len(parts)-1]}
 	t, err := b.home.database.Table(b.ctx, name.schema, name.name)
+	if err == nil && t == nil {
+		t, err = b.lostView(b.qualify(name.schema, name.name))
+	}
 	switch {
 	case err != nil:
 		return err
@@ -181,4 +188,17 @@ func (b *binder) dropView(parts []string, mayBeMissing bool) error {
 		b.script.Drop = append(b.script.Drop, Drop{t.Schema, t.Name, t.Job})
 	}
 	return nil
+}
+
+// lostView returns a view whose table the user has dropped, and whose job is left, or nil.
+func (b *binder) lostView(name tableName) (*catalog.Table, error) {
+	keeper, ok := b.home.database.(catalog.ViewKeeper)
+	if !ok {
+		return nil, nil
+	}
+	job, err := keeper.LostView(b.ctx, name.schema, name.name)
+	if job == "" {
+		return nil, err
+	}
+	return &catalog.Table{Schema: name.schema, Name: name.name, Job: job}, nil
 }

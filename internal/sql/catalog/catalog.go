@@ -58,8 +58,17 @@ type Table struct {
 	Unreadable map[string]string
 	// Generated maps the name of each generated column to its expression.
 	Generated map[string]string
-	// Job is the name of the job that has created the table for a materialized view, or empty.
+	// Job is the name of the job that has created the table for a materialized view, UnknownJob, or empty.
 	Job string
+}
+
+// UnknownJob stands for the job of a view whose table comes from a dump without rows. Any job may take such a view.
+const UnknownJob = "?"
+
+// ViewKeeper is a Database that remembers its materialized views.
+type ViewKeeper interface {
+	// LostView returns the job of a view whose table is missing, or "".
+	LostView(ctx context.Context, schema, name string) (job string, _ error)
 }
 
 // ViewDigest returns what a plan stores of a view's Definition.

@@ -12,7 +12,7 @@ type gate struct {
 	output  *output
 	results []*result
 	errors  *errorCount
-	// `token` identifies the last release, and is 0 before the first (rule Q13).
+	// `token` identifies the last release with rows, and is 0 before the first (rule Q13).
 	token number
 }
 
@@ -76,14 +76,18 @@ func (g *gate) release(checkpoint uint64) error {
 	if err != nil {
 		return err
 	}
+	written := g.out
 	for _, r := range g.results {
 		if err := r.release(previous == 0); err != nil {
 			return err
 		}
 	}
-	token := 1 + rand.Int64N(math.MaxInt64)
-	if err := g.token.set(token); err != nil {
-		return err
+	token := previous
+	if previous == 0 || g.out != written {
+		token = 1 + rand.Int64N(math.MaxInt64)
+		if err := g.token.set(token); err != nil {
+			return err
+		}
 	}
 	positions := map[string]string{}
 	var now string

@@ -5176,7 +5176,7 @@ func (x *JobSummary) GetResults() *ResultStatus {
 // ResultStatus says whether the results of a SQL job follow its input.
 type ResultStatus struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One of building, current, delayed, failed and stopped.
+	// One of building, current, delayed, altered, failed and stopped.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// Why the results are not current, and what to do. It may quote a value, so it needs the role read-state.
 	Cause         string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`

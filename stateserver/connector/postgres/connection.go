@@ -3,6 +3,7 @@ package postgres
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"strings"
 	"time"
 
@@ -12,12 +13,18 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// connection is one database session. No session state is kept between transactions, so a connection also works through a
+// connection is one database session. Unless it is direct, no session state is kept between transactions, so it also works through a
 // connection pooler.
 type connection struct {
 	pg      *pgconn.PgConn
 	user    string
 	timeout time.Duration
+	// For a SQL job, `edits` has what the statistics of each table will count if no other session writes to it, by OID. `refused` lists
+	// what the user could not create.
+	edits   map[uint32]int64
+	refused []string
+	// `prepared` has the names of prepared statements by their text. It is nil unless the session is known to be direct.
+	prepared map[string]string
 }
 
 // `connect` logs in with the current values of the secrets.
@@ -30,8 +37,19 @@ func connect(ctx context.Context, c config, env *connector.Env) (*connection, er
 	if err != nil {
 		return nil, err
 	}
-	return &connection{pg, c.user, c.Timeout}, nil
+	return &connection{pg: pg, user: c.user, timeout: c.Timeout}, nil
 }
+
+// checkDirect finds out whether a pooler stands between the connection and the server. A pooler makes up the id of the process.
+func (c *connection) checkDirect(ctx context.Context) error {
+	direct, err := c.holds(ctx, "pg_backend_pid() = $1::int8", fmt.Sprint(c.pg.PID()))
+	if direct {
+		c.prepared = map[string]string{}
+	}
+	return err
+}
+
+func (c *connection) isDirect() bool { return c.prepared != nil }
 
 // close ends the session, which rolls back any open transaction.
 func (c *connection) close() {
@@ -47,13 +65,37 @@ func (c *connection) exec(ctx context.Context, sql string) error {
 	return c.pg.Exec(ctx, sql).Close()
 }
 
-// query runs a statement with parameters in text format.
+// alter runs DDL in a transaction. It waits only briefly for a lock, because all later users of the table queue behind it.
+func (c *connection) alter(ctx context.Context, sql string) error {
+	return c.exec(ctx, "SET LOCAL lock_timeout = '2s'; "+sql+"; SET LOCAL lock_timeout = DEFAULT")
+}
+
+// `holds` reports whether a condition is true.
+func (c *connection) holds(ctx context.Context, condition string, args ...string) (bool, error) {
+	r := c.query(ctx, "SELECT 1 WHERE "+condition, args...)
+	return r.Err == nil && len(r.Rows) > 0, r.Err
+}
+
+// query runs a statement with parameters in text format. A direct session prepares it, because planning a query of the catalog takes far
+// longer than running it.
 func (c *connection) query(ctx context.Context, sql string, args ...string) *pgconn.Result {
 	params := make([][]byte, len(args))
 	for i, arg := range args {
 		params[i] = []byte(arg)
 	}
-	return c.run(ctx, sql, params, pgtype.TextFormatCode)
+	if !c.isDirect() || len(args) == 0 {
+		return c.run(ctx, sql, params, pgtype.TextFormatCode)
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
+	defer cancel()
+	if c.prepared[sql] == "" {
+		name := fmt.Sprint("holdfast_", len(c.prepared))
+		if _, err := c.pg.Prepare(ctx, name, sql, nil); err != nil {
+			return &pgconn.Result{Err: err}
+		}
+		c.prepared[sql] = name
+	}
+	return c.pg.ExecPrepared(ctx, c.prepared[sql], params, nil, nil).Read()
 }
 
 func (c *connection) run(ctx context.Context, sql string, params [][]byte, format int16) *pgconn.Result {

@@ -24,10 +24,30 @@ var (
 		"withdrawn boolean NOT NULL, key bytea, value bytea, PRIMARY KEY (sink, key_hash, origin), UNIQUE (sink, origin, key_hash)", "SELECT, INSERT, UPDATE, DELETE"}
 )
 
-// ensure creates the table if it is missing.
+const (
+	// hasPrivileges is the condition that the user has all privileges $2 on the table $1. It is null if there is no such table.
+	hasPrivileges = "(SELECT bool_and(has_table_privilege(to_regclass($1), p)) FROM unnest(string_to_array($2, ', ')) p)"
+	// mayCreate is the condition that the user can create the table $1, which then hides any other user's table in a later schema.
+	mayCreate = "coalesce(has_schema_privilege(current_schema(), 'CREATE') AND to_regclass(quote_ident(current_schema()) || '.' || $1) IS NULL, false)"
+)
+
+func (t ownTable) usable(ctx context.Context, db *connection) (bool, error) {
+	return db.holds(ctx, hasPrivileges, t.name, t.privileges)
+}
+
+// ensureUsable is like `ensure`, and also refuses a table that the user may not use.
+func (t ownTable) ensureUsable(ctx context.Context, db *connection) error {
+	if err := t.probe(ctx, db); err != nil {
+		return err
+	}
+	return t.ensure(ctx, db)
+}
+
+// ensure creates the table if it is missing, or if only another user has one.
 func (t ownTable) ensure(ctx context.Context, db *connection) error {
-	if r := db.query(ctx, "SELECT 1 WHERE to_regclass($1) IS NOT NULL", t.name); r.Err != nil || len(r.Rows) > 0 {
-		return r.Err
+	const suffices = "to_regclass($1) IS NOT NULL AND (has_any_column_privilege(to_regclass($1), 'INSERT') OR NOT " + mayCreate + ")"
+	if ok, err := db.holds(ctx, suffices, t.name); ok || err != nil {
+		return err
 	}
 	create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", t.name, t.columns)
 	switch err := db.exec(ctx, create); {
@@ -45,6 +65,14 @@ const noMarker = "none"
 
 func readMarker(ctx context.Context, db *connection, sink string) (publish.Found, error) {
 	r := db.query(ctx, "SELECT checkpoint, marker FROM holdfast_markers WHERE sink = $1", sink)
+	if codeOf(r.Err) == noPrivilege {
+		if err := markers.ensure(ctx, db); err != nil {
+			return publish.Found{}, err
+		}
+		if ok, _ := markers.usable(ctx, db); ok { // otherwise the first error says more
+			return publish.Found{}, publish.ErrRetry
+		}
+	}
 	if codeOf(r.Err) == undefinedTable {
 		return publish.Found{}, cmp.Or(markers.ensure(ctx, db), publish.ErrRetry)
 	}

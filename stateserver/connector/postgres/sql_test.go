@@ -18,6 +18,7 @@ import (
 )
 
 func TestSQL(t *testing.T) {
+	t.Parallel()
 	d := start(t, "IntervalStyle=sql_standard", "DateStyle=German")
 	for name, run := range map[string]func(*testing.T){
 		"Releases": d.releases, "Types": d.viewTypes, "Rebuild": d.rebuild, "OldSnapshot": d.oldSnapshot, "Strangers": d.strangers,
@@ -33,6 +34,23 @@ func (d database) catalog(t *testing.T) *pgcatalog.Database {
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
+}
+
+func (d database) registry(t *testing.T, owner postgres.Owner) *postgres.Registry {
+	r, err := postgres.OpenRegistry(t.Context(), d.sink("t").Spec.Properties, d.env, owner)
+	require.NoError(t, err)
+	t.Cleanup(r.Close)
+	return r
+}
+
+func (d database) drop(t *testing.T, name string) error {
+	r := d.registry(t, postgres.Owner{Results: []*planv1.Result{{Schema: "public", Name: name}}})
+	defer r.Close()
+	if err := r.BeginDrop(t.Context()); err != nil {
+		return err
+	}
+	_, err := r.Commit(t.Context())
+	return err
 }
 
 // view returns an owned result whose columns and key are given as for CREATE TABLE.
@@ -168,11 +186,11 @@ func (d database) strangers(t *testing.T) {
 	first.Write(t, release(1, "C0", "I0 1")...)
 	d.Query(t, "DROP TABLE mine; CREATE TABLE mine (k int PRIMARY KEY); INSERT INTO mine VALUES (1)")
 	first.Complete(t, publishtest.Rows(release(2, "D0 1")...))
-	expectStop(t, first, "dropped or renamed")
+	expectStop(t, first, "was dropped")
 	second.Complete(t, publishtest.Rows(release(2, "C0")...))
 	expectStop(t, second, "has not created it")
-	if err := d.catalog(t).DropView(t.Context(), "public", "mine"); err == nil {
-		t.Errorf("DropView takes a user's table")
+	if err := d.drop(t, "mine"); err == nil {
+		t.Errorf("DROP takes a user's table")
 	}
 	d.expect(t, "TABLE mine", "1")
 }
@@ -250,18 +268,18 @@ func (d database) probe(t *testing.T) {
 }
 
 func (d database) dumpAndDrop(t *testing.T) {
-	const empty = "DROP SCHEMA public CASCADE; CREATE SCHEMA public;"
+	const empty = "RESET ROLE; DROP SCHEMA IF EXISTS public, closed CASCADE; SET ROLE app; CREATE SCHEMA public;"
 	d.Query(t, empty)
 	sink := d.openGate(t, d.view(t, "dumped", "k int PRIMARY KEY"))
 	sink.Write(t, release(1, "C0", "I0 1")...)
-	dump, err := exec.Command(d.Program("pg_dump"), "--table=public.*", "postgres://postgres@"+d.Address+"/shop").Output()
+	dump, err := exec.Command(d.Program("pg_dump"), "postgres://postgres@"+d.Address+"/shop").Output()
 	require.NoError(t, err)
-	d.Query(t, empty+"\n"+string(dump))
+	d.Query(t, empty+"RESET ROLE;\n"+string(dump))
 	sink.Write(t, release(2, "I0 2")...)
 	c := d.catalog(t)
 	if table, err := c.Table(t.Context(), "", "dumped"); err != nil || table.Job != "job" {
 		t.Fatalf("after a dump the table is %+v, %v; want it to belong to the job", table, err)
 	}
-	require.NoError(t, c.DropView(t.Context(), "public", "dumped"))
+	require.NoError(t, d.drop(t, "dumped"))
 	d.expect(t, "SELECT to_regclass('dumped'); TABLE holdfast_views; TABLE holdfast_positions; TABLE holdfast_markers", "NULL")
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
@@ -19,7 +20,7 @@ const noRelease = "0"
 
 // resultSettings makes the server read the text of tuples, whatever the defaults of the database are.
 const resultSettings = "SET LOCAL lock_timeout = DEFAULT; SET LOCAL jit = off; SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL IntervalStyle = postgres; " +
-	"SET LOCAL array_nulls = on; SET LOCAL xmloption = content; SET CONSTRAINTS ALL DEFERRED; SAVEPOINT results"
+	"SET LOCAL array_nulls = on; SET LOCAL xmloption = content; SET CONSTRAINTS ALL DEFERRED"
 
 var (
 	errMisfitRecord = publish.Problemf("a record does not fit the job's plan; submit the query again with `holdfast sql --rebuild`")
@@ -33,9 +34,12 @@ type sqlCommit struct {
 	out *publish.Output
 	// `writers` is indexed by result. An element is nil until that result has a record.
 	writers []*resultWriter
-	// `tokens` has the last release of each table that the job owns, and is nil without views. `token` is that of the last Open.
-	tokens map[string]string
-	token  string
+	// `replacements` has the views whose writers fill a staging table, by result.
+	replacements map[int]*replacement
+	seals        *sealing
+	// `views` has the last release of each view, by its planned name, and is nil without views. `token` is that of the last Open.
+	views map[string]viewRow
+	token string
 	// `positions` has the last position of each source. `cleared` is set if the commit replaces rows.
 	positions map[string]string
 	cleared   bool
@@ -45,6 +49,9 @@ type sqlCommit struct {
 	waiting, room int
 	// deletesFirst is set if all deletes of a release precede its other rows.
 	deletesFirst bool
+	// `locks` is set once the commit keeps readers out of a table. `lastly` has statements for the end of the commit.
+	locks  bool
+	lastly string
 }
 
 // writeResults writes the output as it comes. If that order fails where another one may succeed, it tries again with the deletes first.
@@ -52,40 +59,66 @@ func writeResults(ctx context.Context, to *target, out *publish.Output) error {
 	if err := cmp.Or(to.db.exec(ctx, resultSettings), publish.At(ctx, crashpoint.Producing)); err != nil {
 		return err
 	}
-	err := (&sqlCommit{to: to, out: out}).write(ctx)
+	seals, created, err := to.checkTables(ctx)
+	if err == nil {
+		err = to.db.exec(ctx, "SAVEPOINT results")
+	}
+	if err != nil {
+		return err
+	}
+	err = (&sqlCommit{to: to, out: out, seals: seals, views: maps.Clone(created)}).write(ctx)
 	if !errors.Is(err, errNeedsOrder) && !hasCode(err, "23505", "23P01", foreignKeyViolation) {
 		return err
 	}
 	if err := to.db.exec(ctx, "ROLLBACK TO results"); err != nil {
 		return err
 	}
-	return (&sqlCommit{to: to, out: out, deletesFirst: true}).write(ctx)
+	return (&sqlCommit{to: to, out: out, seals: seals, views: created, deletesFirst: true}).write(ctx)
+}
+
+func (t *target) checkTables(ctx context.Context) (seals *sealing, created map[string]viewRow, err error) {
+	if slices.ContainsFunc(t.results, func(r *result) bool { return r.owned }) {
+		if created, err = t.lockViews(ctx); err != nil {
+			return nil, nil, err
+		}
+	}
+	seals, err = t.checkSeals(ctx)
+	return seals, created, err
 }
 
 func (c *sqlCommit) write(ctx context.Context) error {
 	c.writers = make([]*resultWriter, len(c.to.results))
 	c.positions = map[string]string{}
 	c.room = c.out.Room(chunkCopies*chunkBytes) / chunkCopies
+	c.replacements = map[int]*replacement{}
 	var err error
-	if slices.ContainsFunc(c.to.results, func(r *result) bool { return r.owned }) {
-		c.tokens, err = c.to.lockViews(ctx)
-	}
-	if err == nil && c.deletesFirst {
+	if c.deletesFirst {
 		err = c.writeInOrder(ctx)
-	} else if err == nil {
+	} else {
 		_, err = c.each(ctx, func(r *tuple.Record, _ int) error { return c.take(ctx, r) })
 	}
 	if err == nil {
 		err = c.flush(ctx)
 	}
-	if err == nil && c.tokens != nil {
+	if err == nil && c.views != nil {
 		err = c.to.storeToken(ctx, c.token)
 	}
 	if err != nil {
 		return err
 	}
-	if err := c.to.db.exec(ctx, checkDeferred); err != nil {
+	if err := c.to.db.exec(ctx, checkDeferred+c.lastly+"; RELEASE results"); err != nil {
 		return (&table{name: "a deferred constraint"}).blame(err)
+	}
+	hasRows := false
+	for i, w := range c.writers {
+		if w != nil {
+			hasRows = true
+			c.seals.doubts[i] = cmp.Or(c.seals.doubts[i], w.doubt)
+		}
+	}
+	c.to.pace.wrote(hasRows, len(c.positions))
+	if err := c.seals.finish(ctx); err != nil {
+		return err
 	}
 	return c.writePositions(ctx)
 }
@@ -95,27 +128,32 @@ func (c *sqlCommit) follow(pair []tuple.Field) error {
 	if len(pair) != 2 {
 		return errMisfitRecord
 	}
-	if string(pair[1].Text) == c.token { // a release has an Open for each source
+	if string(pair[1].Text) == c.token { // a release has an Open for each source, and one without rows keeps the token
 		return nil
 	}
 	c.token = string(pair[1].Text)
+	if string(pair[0].Text) == noRelease {
+		c.seals.first = true
+		clear(c.seals.doubts)
+	}
 	for _, r := range c.to.results {
-		switch stored, exists := c.tokens[r.name]; {
+		switch stored := c.views[r.planned]; {
 		case !r.owned:
-		case !exists:
+		case !stored.exists:
 			return r.lostProblem()
-		case stored != string(pair[0].Text):
-			return publish.Problemf("%s does not hold the result that this job last wrote: the job or the database has gone back to an older state, "+
+		case stored.token != string(pair[0].Text):
+			return divergence("%s does not hold the result that this job last wrote: the job or the database has gone back to an older state, "+
 				"or another job of the same name has rebuilt the table; run `holdfast sql --rebuild`", r.name)
 		default:
-			c.tokens[r.name] = c.token
+			c.views[r.planned] = viewRow{token: c.token, exists: true}
 		}
 	}
 	return nil
 }
 
 func (r *result) lostProblem() error {
-	return publish.Problemf("the table that Holdfast created as %s was dropped or renamed; give it that name again, or run `holdfast sql --rebuild`", r.name)
+	return publish.Problemf("the table that Holdfast created as %s was dropped; run the job's `holdfast sql` command again to create the dropped table, "+
+		"or end the job with `holdfast sql --remove`", r.name)
 }
 
 // `each` calls f with every record, even a discarded one, and with the number of its release. It returns the last of those numbers.
@@ -149,12 +187,19 @@ func (c *sqlCommit) writeInOrder(ctx context.Context) (err error) {
 			case release == pass && r.Op != tuple.Delete, release == pass+1 && r.Op == tuple.Delete:
 				return c.take(ctx, r)
 			case release == pass+1 && r.Op == tuple.Upsert && c.to.results[r.Table].owned:
-				return c.add(ctx, r.Table, r.New, true)
+				return c.deleteEarly(ctx, r)
 			}
 			return nil
 		})
 	}
 	return err
+}
+
+func (c *sqlCommit) deleteEarly(ctx context.Context, r *tuple.Record) error {
+	if w, err := c.writerOf(ctx, r.Table); err != nil || !w.mayDeleteEarly() {
+		return err
+	}
+	return c.add(ctx, r.Table, r.New, true)
 }
 
 func (c *sqlCommit) take(ctx context.Context, r *tuple.Record) error {
@@ -171,18 +216,26 @@ func (c *sqlCommit) take(ctx context.Context, r *tuple.Record) error {
 	return nil
 }
 
-func (c *sqlCommit) add(ctx context.Context, index int, fields []tuple.Field, deletes bool) (err error) {
+func (c *sqlCommit) writerOf(ctx context.Context, index int) (_ *resultWriter, err error) {
 	if r := c.to.results[index]; c.writers[index] == nil {
-		if _, exists := c.tokens[r.name]; r.owned && !exists {
-			return r.lostProblem()
+		if r.owned && !c.views[r.planned].exists {
+			return nil, r.lostProblem()
 		}
-		if c.writers[index], err = c.to.newResultWriter(ctx, r); err != nil {
-			return err
-		}
+		c.writers[index], err = c.to.newResultWriter(ctx, r, c.seals.found[index])
 	}
-	w := c.writers[index]
+	return c.writers[index], err
+}
+
+func (c *sqlCommit) add(ctx context.Context, index int, fields []tuple.Field, deletes bool) error {
+	w, err := c.writerOf(ctx, index)
+	if err != nil {
+		return err
+	}
 	before := w.size()
 	isRenamed, err := w.add(fields, deletes)
+	if isRenamed && deletes && w.result.owned && len(w.found.Cascades) > 0 { // the row may come back with its new label
+		return divergence("a label in the key of %s was renamed; run `holdfast sql --rebuild`", w.name)
+	}
 	if isRenamed && !c.deletesFirst {
 		return errNeedsOrder
 	}
@@ -198,18 +251,22 @@ func (c *sqlCommit) clear(ctx context.Context, index int) error {
 	if !r.owned {
 		return errMisfitRecord
 	}
-	if err := c.to.replaceRows(ctx, r); err != nil {
+	hasRows, err := c.prepareView(ctx, r)
+	if err != nil {
 		return err
 	}
-	w, err := c.to.newResultWriter(ctx, r)
+	w, err := c.to.newResultWriter(ctx, r, c.seals.found[index])
+	if err == nil && hasRows {
+		c.replacements[index], w, err = stage(ctx, w)
+	}
 	if err != nil {
 		return err
 	}
 	w.fresh = true
 	c.writers[index] = w
-	c.tokens[r.name] = noRelease
+	c.views[r.planned] = viewRow{token: noRelease, exists: true}
 	c.cleared = true
-	return nil
+	return c.to.claim(ctx, r)
 }
 
 func (c *sqlCommit) endRelease(ctx context.Context, r *tuple.Record) error {
@@ -234,7 +291,28 @@ func (c *sqlCommit) endRelease(ctx context.Context, r *tuple.Record) error {
 	if folds {
 		return nil
 	}
-	return c.flush(ctx)
+	if err := c.flush(ctx); err != nil {
+		return err
+	}
+	return c.replace(ctx)
+}
+
+// replace applies the staged results to their views, in the order of `flush`.
+func (c *sqlCommit) replace(ctx context.Context) error {
+	staged := slices.Sorted(maps.Keys(c.replacements))
+	for _, i := range slices.Backward(staged) {
+		if err := c.replacements[i].deleteRows(ctx, c.deletesFirst); err != nil {
+			return err
+		}
+	}
+	for _, i := range staged {
+		if err := c.replacements[i].writeRows(ctx); err != nil {
+			return err
+		}
+		c.writers[i] = c.replacements[i].resultWriter
+	}
+	clear(c.replacements)
+	return nil
 }
 
 // flush writes all rows that wait. It deletes in the reverse order of the results, so a table may have a foreign key to an earlier one.
@@ -252,37 +330,4 @@ func (c *sqlCommit) flush(ctx context.Context) error {
 		}
 	}
 	return nil
-}
-
-func (c *sqlCommit) writePositions(ctx context.Context) error {
-	db := c.to.db
-	err := positions.ensure(ctx, db)
-	if err == nil && c.cleared { // an earlier query may have had other sources
-		err = db.query(ctx, "DELETE FROM holdfast_positions WHERE job = $1", c.to.JobName).Err
-	}
-	for source, position := range c.positions {
-		if err != nil {
-			break
-		}
-		err = db.query(ctx, `INSERT INTO holdfast_positions (job, source, lsn, committed_at) VALUES ($1, $2, nullif($3, '')::pg_lsn, clock_timestamp())
-			ON CONFLICT (job, source) DO UPDATE SET lsn = excluded.lsn, committed_at = excluded.committed_at`, c.to.JobName, source, position).Err
-	}
-	if err != nil || c.now == "" {
-		return err
-	}
-	return c.writeNow(ctx)
-}
-
-// writeNow records now() beside the positions. It adds the column to a table that lacks it.
-func (c *sqlCommit) writeNow(ctx context.Context) error {
-	db := c.to.db
-	r := db.query(ctx, "SELECT 1 FROM pg_attribute WHERE attrelid = to_regclass($1) AND attname = 'now'", positions.name)
-	err := r.Err
-	if err == nil && len(r.Rows) == 0 {
-		err = db.exec(ctx, "ALTER TABLE holdfast_positions ADD COLUMN IF NOT EXISTS now timestamptz")
-	}
-	if err != nil {
-		return err
-	}
-	return db.query(ctx, "UPDATE holdfast_positions SET now = $2::timestamptz WHERE job = $1", c.to.JobName, c.now).Err
 }

@@ -2,12 +2,13 @@ package postgres
 
 import (
 	"context"
-	"encoding/json"
-	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
@@ -29,10 +30,22 @@ func (t ownTable) allows(ctx context.Context, db *connection, privilege string) 
 	return len(r.Rows) > 0, r.Err
 }
 
-// isOwned is the condition that a row of holdfast_views stands for the table that has the name $1 now.
-const isOwned = "relation = to_regclass($1) AND relation = to_regclass(CASE WHEN relation = to_regclass($1) THEN name END)"
+// isThere is the condition that the table of a row of holdfast_views exists. After a dump, the OID of a dropped table may be that of another,
+// so the table must have its first name or the guard.
+var isThere = "(" + hasGuard("relation") + " OR coalesce(name = " + presentName + ", false))"
 
-// JobOf returns the name of the job that has created a table for a materialized view, or "".
+// presentName is the name that the table of a row of holdfast_views has now, in the form of QualifiedName.
+const presentName = `(SELECT concat('"', replace(nspname, '"', '""'), '"."', replace(relname, '"', '""'), '"')
+	FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = relation)`
+
+// These conditions hold if a row of holdfast_views stands for the table that has the name $1 now, and for a dropped table that had it.
+var (
+	isOwned = "relation = to_regclass($1) AND " + isThere
+	isLost  = "name = $1 AND NOT " + isThere
+)
+
+// JobOf returns the name of the job that has created a table for a materialized view, [catalog.UnknownJob], or "". If the table is missing,
+// it returns the job that had one of that name.
 func JobOf(ctx context.Context, pg *pgconn.PgConn, schema, name string) (string, error) {
 	return jobOf(ctx, &connection{pg: pg, timeout: catalogTimeout}, QualifiedName(schema, name))
 }
@@ -41,113 +54,83 @@ func jobOf(ctx context.Context, db *connection, name string) (string, error) {
 	if ok, err := views.allows(ctx, db, "SELECT"); !ok {
 		return "", err
 	}
-	r := db.query(ctx, "SELECT job FROM holdfast_views WHERE "+isOwned, name)
-	if len(r.Rows) == 0 {
+	r := db.query(ctx, "SELECT coalesce((SELECT min(job) FROM holdfast_views WHERE "+isOwned+" OR to_regclass($1) IS NULL AND "+isLost+"), "+
+		"CASE WHEN "+hasGuard("to_regclass($1)")+" THEN $2 END)", name, catalog.UnknownJob)
+	if r.Err != nil {
 		return "", r.Err
 	}
-	return string(r.Rows[0][0]), r.Err
+	return string(r.Rows[0][0]), nil
 }
 
 // checkOwner reports whether the table of a view exists, and refuses one that Holdfast has not created for the job. An empty job is any job.
 func checkOwner(ctx context.Context, db *connection, name, job string) (exists bool, _ error) {
-	if r := db.query(ctx, "SELECT 1 WHERE to_regclass($1) IS NOT NULL", name); len(r.Rows) == 0 {
-		return false, r.Err
+	if exists, err := db.holds(ctx, "to_regclass($1) IS NOT NULL", name); !exists {
+		return false, err
 	}
 	switch owner, err := jobOf(ctx, db, name); {
 	case err != nil:
 		return true, err
 	case owner == "":
 		return true, publish.Problemf("%s exists, but Holdfast has not created it, and leaves it alone; give the view another name, or remove that table", name)
-	case owner != job && job != "":
+	case owner != job && job != "" && owner != catalog.UnknownJob:
 		return true, publish.Problemf("%s belongs to the job %q; give the view another name, or drop that job's view first", name, owner)
 	}
 	return true, nil
 }
 
-// lockViews locks the job's rows in holdfast_views. It returns the tokens of the tables that are still there, by name.
-func (t *target) lockViews(ctx context.Context) (map[string]string, error) {
+// viewRow is a row of holdfast_views.
+type viewRow struct {
+	job, token string
+	exists     bool
+}
+
+// locateViews gives each view the name that its table has now. It returns their rows by their planned names. `lock` is a clause of SELECT.
+func locateViews(ctx context.Context, db *connection, results []*result, lock string) (map[string]viewRow, error) {
+	byName := map[string]*result{}
+	for _, r := range results {
+		r.name = r.planned
+		if r.owned {
+			byName[r.planned] = r
+		}
+	}
+	if lock == "" {
+		if ok, err := views.allows(ctx, db, "SELECT"); !ok {
+			return nil, err
+		}
+	}
+	found := db.query(ctx, "SELECT name, job, token, "+isThere+", "+presentName+" FROM holdfast_views WHERE $1::jsonb ? name ORDER BY name "+lock,
+		jsonOf(slices.Collect(maps.Keys(byName))))
+	all := map[string]viewRow{}
+	for _, row := range found.Rows {
+		all[string(row[0])] = viewRow{string(row[1]), string(row[2]), isTrue(row[3])}
+		if isTrue(row[3]) {
+			byName[string(row[0])].name = string(row[4])
+		}
+	}
+	return all, found.Err
+}
+
+// lockViews is locateViews for a commit.
+func (t *target) lockViews(ctx context.Context) (map[string]viewRow, error) {
 	if err := views.ensure(ctx, t.db); err != nil {
 		return nil, err
 	}
-	r := t.db.query(ctx, "SELECT name, token, relation = to_regclass(name) FROM holdfast_views WHERE job = $1 ORDER BY name FOR UPDATE", t.JobName)
-	tokens := map[string]string{}
-	for _, row := range r.Rows {
-		if isTrue(row[2]) {
-			tokens[string(row[0])] = string(row[1])
-		}
-	}
-	return tokens, r.Err
+	return locateViews(ctx, t.db, t.results, "FOR UPDATE")
 }
 
 // storeToken records the release that the tables of the job's views now have.
 func (t *target) storeToken(ctx context.Context, token string) error {
 	var names []string
 	for _, r := range t.results {
-		names = append(names, r.name)
+		names = append(names, r.planned)
 	}
-	list, _ := json.Marshal(names) // they are strings
-	return t.db.query(ctx, "UPDATE holdfast_views SET token = $1, sink = $2 WHERE job = $3 AND $4::jsonb ? name", token, t.SinkID, t.JobName, string(list)).Err
+	return t.db.query(ctx, "UPDATE holdfast_views SET token = $1, sink = $2 WHERE job = $3 AND $4::jsonb ? name AND (token, sink) IS DISTINCT FROM ($1, $2)",
+		token, t.SinkID, t.JobName, jsonOf(names)).Err
 }
 
-// `claim` records that the job has created a table.
-func (t *target) claim(ctx context.Context, name string) error {
-	return t.db.query(ctx, `INSERT INTO holdfast_views (name, relation, job) VALUES ($1, to_regclass($1), $2)
-		ON CONFLICT (name) DO UPDATE SET relation = excluded.relation, job = $2`, name, t.JobName).Err
-}
-
-// DropView drops the table of a materialized view, if it exists. With a job's last view, it also deletes the job's rows in Holdfast's own tables.
-func DropView(ctx context.Context, pg *pgconn.PgConn, schema, name string) error {
-	db := &connection{pg: pg, timeout: catalogTimeout}
-	if err := db.exec(ctx, "BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = '10s'"); err != nil {
-		return err
-	}
-	if err := dropView(ctx, db, QualifiedName(schema, name)); err != nil {
-		_ = db.exec(ctx, "ROLLBACK") // the first error says more
-		return err
-	}
-	return db.exec(ctx, "COMMIT")
-}
-
-func dropView(ctx context.Context, db *connection, name string) error {
-	exists, err := checkOwner(ctx, db, name, "")
-	if err != nil {
-		return err
-	}
-	if ok, err := views.allows(ctx, db, "SELECT"); !ok {
-		return err
-	}
-	r := db.query(ctx, "DELETE FROM holdfast_views WHERE name = $1 OR "+isOwned+" RETURNING job, sink", name)
-	if len(r.Rows) == 0 {
-		return r.Err
-	}
-	if exists {
-		if err := db.exec(ctx, "DROP TABLE "+name); err != nil {
-			return err
-		}
-	}
-	return forgetJob(ctx, db, string(r.Rows[0][0]), string(r.Rows[0][1]))
-}
-
-// forgetJob deletes the rows of a job that has no view left. A marker that a commit has locked stays.
-func forgetJob(ctx context.Context, db *connection, job, sink string) error {
-	if r := db.query(ctx, "SELECT 1 FROM holdfast_views WHERE job = $1", job); r.Err != nil || len(r.Rows) > 0 {
-		return r.Err
-	}
-	for _, own := range []struct {
-		table          ownTable
-		condition, arg string
-	}{
-		{positions, "job = $1", job},
-		{enumLabels, "job = $1", job},
-		{markers, "sink IN (SELECT sink FROM holdfast_markers WHERE sink = $1 FOR UPDATE SKIP LOCKED)", sink},
-	} {
-		ok, err := own.table.allows(ctx, db, "DELETE")
-		if ok {
-			err = db.query(ctx, fmt.Sprintf("DELETE FROM %s WHERE %s", own.table.name, own.condition), own.arg).Err
-		}
-		if err != nil {
-			return err
-		}
-	}
-	return nil
+// `claim` records that the job has created a table, and forgets any earlier name of that table.
+func (t *target) claim(ctx context.Context, r *result) error {
+	return t.db.query(ctx, `WITH renamed AS (DELETE FROM holdfast_views WHERE relation = to_regclass($2) AND name <> $1)
+		INSERT INTO holdfast_views (name, relation, job) VALUES ($1, to_regclass($2), $3)
+		ON CONFLICT (name) DO UPDATE SET relation = excluded.relation, job = $3`, r.planned, r.name, t.JobName).Err
 }

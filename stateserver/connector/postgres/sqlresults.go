@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -16,27 +17,37 @@ import (
 
 // A result is one table that a SQL job writes.
 type result struct {
-	// `name` is qualified and quoted.
-	name, schema string
+	// `planned` is the name in the plan, and `name` the one that the table has now. Both are qualified and quoted.
+	planned, name, schema string
 	// `columns` has the fields of a record, including any surrogate key.
 	columns []*planv1.Column
 	key     []string
 	owned   bool
+	// `numbered` is set if any change of a row also changes its key.
+	numbered bool
+	// `surrogate` is the name of the extra key column, or empty.
+	surrogate string
 }
 
 func resultsOf(gate *planv1.Gate) (all []*result, _ error) {
 	for _, planned := range gate.GetResults() {
 		r := &result{name: QualifiedName(planned.Schema, planned.Name), schema: planned.Schema, columns: slices.Clone(planned.Columns), owned: planned.Owned}
+		r.planned = r.name
+		r.numbered = planned.Surrogate && !planned.Unique
 		for _, i := range planned.Key {
 			if !planned.Surrogate {
 				r.key = append(r.key, r.columns[i].Name)
 			}
 		}
 		if planned.Surrogate {
-			r.columns = append(r.columns, &planv1.Column{Name: tuple.SurrogateKey, Type: &planv1.Type{Kind: planv1.Kind_KIND_BYTEA}})
-			r.key = []string{tuple.SurrogateKey}
+			r.surrogate = tuple.SurrogateKey
+			for slices.ContainsFunc(r.columns, func(c *planv1.Column) bool { return c.Name == r.surrogate }) { // the key of another view
+				r.surrogate += "_"
+			}
+			r.columns = append(r.columns, &planv1.Column{Name: r.surrogate, Type: &planv1.Type{Kind: planv1.Kind_KIND_BYTEA}})
+			r.key = []string{r.surrogate}
 		}
-		if slices.Contains([]string{markers.name, views.name, positions.name, enumLabels.name, rejected.name, provisional.name}, planned.Name) {
+		if slices.Contains([]string{markers.name, views.name, positions.name, enumLabels.name, rejected.name, provisional.name, targets.name, owners.name}, planned.Name) {
 			return nil, fmt.Errorf("%s is the name of one of Holdfast's own tables; choose another name", planned.Name)
 		}
 		if strings.ContainsRune(r.name, 0) || slices.ContainsFunc(r.columns, func(c *planv1.Column) bool { return strings.ContainsRune(c.Name, 0) }) {
@@ -93,6 +104,9 @@ func (c column) holds(t *planv1.Type) bool {
 
 // probeResults checks that a SQL job could commit, and changes nothing. `job` may be empty.
 func probeResults(ctx context.Context, db *connection, c config, job string) error {
+	if _, err := locateViews(ctx, db, c.results, ""); err != nil {
+		return err
+	}
 	own := []ownTable{markers, positions}
 	for _, r := range c.results {
 		var err error
@@ -122,7 +136,7 @@ func (r *result) probeTable(ctx context.Context, db *connection, c config) error
 		return err
 	}
 	job, err := jobOf(ctx, db, r.name)
-	if job != "" {
+	if job != "" && job != catalog.UnknownJob {
 		return publish.Problemf("%s is a materialized view of the job %q, so no other statement may write to it", r.name, job)
 	}
 	if err != nil || len(r.key) == 0 {
@@ -167,14 +181,13 @@ func (r *result) probeCreation(ctx context.Context, db *connection, wanted []def
 func (t ownTable) probe(ctx context.Context, db *connection) error {
 	problem := publish.Problemf("the user %q may not create or use the table %s; have an administrator run: CREATE TABLE IF NOT EXISTS %[2]s (%s); "+
 		"GRANT %s ON %[2]s TO %[5]s;", db.user, t.name, t.columns, t.privileges, quote(db.user))
-	return expect(ctx, db, problem, `coalesce((SELECT bool_and(has_table_privilege(to_regclass($1), p)) FROM unnest(string_to_array($2, ', ')) p),
-		has_schema_privilege(current_schema(), 'CREATE'))`, t.name, t.privileges)
+	return expect(ctx, db, problem, hasPrivileges+" OR "+mayCreate, t.name, t.privileges)
 }
 
 // expect returns the problem unless the condition is true.
 func expect(ctx context.Context, db *connection, problem error, condition string, args ...string) error {
-	if r := db.query(ctx, "SELECT 1 WHERE "+condition, args...); r.Err != nil || len(r.Rows) > 0 {
-		return r.Err
+	if ok, err := db.holds(ctx, condition, args...); ok || err != nil {
+		return err
 	}
 	return problem
 }

@@ -15,6 +15,10 @@ import (
 // resultWriter collects the rows of one result, and writes them with the statements of `writer`.
 type resultWriter struct {
 	writer
+	result *result
+	found  inspection
+	// `doubt` is set once the table has not taken a change as it was written.
+	doubt string
 	// For each field of a record, `places` has the table's column, and `renamed` the present names of former labels.
 	places  []int
 	renamed []map[string][]byte
@@ -24,12 +28,14 @@ type resultWriter struct {
 	changes *folding
 }
 
-func (t *target) newResultWriter(ctx context.Context, r *result) (*resultWriter, error) {
+func (t *target) newResultWriter(ctx context.Context, r *result, found inspection) (*resultWriter, error) {
 	described, places, err := r.describe(ctx, t.db, t.config)
 	if err != nil {
 		return nil, err
 	}
 	w := &resultWriter{writer: writer{decoder: &decoder{table: described}, to: t}, places: places, renamed: make([]map[string][]byte, len(places))}
+	w.result = r
+	w.found = found
 	w.changes = w.newFolding()
 	for i, c := range r.columns {
 		if !isEnum(c) {
@@ -78,22 +84,34 @@ func (w *resultWriter) add(fields []tuple.Field, deletes bool) (isRenamed bool, 
 }
 
 // foldsReleases reports whether the rows of the next release may be combined with those that wait. Equal keys must then have equal text.
+// Under row security, each deleted row must have been stored.
 func (w *resultWriter) foldsReleases() bool {
-	return !w.fresh && !slices.ContainsFunc(w.key, func(i int) bool { return !w.columns[i].canonical() })
+	return !w.fresh && !w.rowSecurity && !slices.ContainsFunc(w.key, func(i int) bool { return !w.columns[i].canonical() })
+}
+
+// mayDeleteEarly reports whether a row that changes may be deleted and inserted again.
+func (w *resultWriter) mayDeleteEarly() bool {
+	return w.result.owned && len(w.found.Cascades) == 0 && !w.rowSecurity
 }
 
 func (w *resultWriter) flushDeletes(ctx context.Context) error {
 	_, deletes, _ := w.changes.result()
-	return w.blame(w.eachGroup(ctx, deletes, w.delete))
+	if len(deletes) > 0 && w.result.numbered && len(w.found.Cascades) > 0 {
+		return w.cascadeProblem(w.found.Cascades[0])
+	}
+	return w.blame(w.eachGroup(ctx, deletes, w.deleteChecked))
 }
 
 // flushWrites follows flushDeletes, and releases all rows.
 func (w *resultWriter) flushWrites(ctx context.Context) error {
 	w.escapes = len(w.inserts) > 0 && needsEscapes(w.text, &copyEscapes)
 	_, _, writes := w.changes.result()
-	err := w.eachGroup(ctx, w.inserts, w.insert)
+	err := w.eachGroup(ctx, w.inserts, w.insertChecked)
 	if err == nil {
 		err = w.eachGroup(ctx, writes, w.upsert)
+	}
+	if err == nil && w.readsBack() && len(w.key) > 0 {
+		err = w.eachGroup(ctx, append(writes, w.inserts...), w.checkWritten)
 	}
 	w.decoder = &decoder{table: w.table} // with many results, kept buffers would add up
 	w.changes = w.newFolding()
@@ -111,6 +129,9 @@ func (t *table) blame(err error) error {
 		reason = err.Error()
 	} else {
 		return err
+	}
+	if hasCode(err, "23505", "23P01") {
+		reason += "; if rows only exchange their values, make that constraint DEFERRABLE"
 	}
 	p := publish.Problemf("%s rejects a row: %s. No row of a SQL job can be skipped, so all results keep their last state; "+
 		"change the table so that it takes the row, or correct the data or the query and run `holdfast sql --rebuild`", t.name, reason)

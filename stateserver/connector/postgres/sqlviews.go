@@ -36,27 +36,52 @@ func (r *result) definitions(ctx context.Context, db *connection) (all []definit
 	return all, nil
 }
 
-// replaceRows creates the table of a view, or empties it and gives it the query's columns (rule K25). TRUNCATE would show an empty table to
-// older snapshots.
-func (t *target) replaceRows(ctx context.Context, r *result) error {
-	exists, err := checkOwner(ctx, t.db, r.name, t.JobName)
+// prepareView creates the table of a view, or gives it the query's columns (rule K25). It reports whether the table still has rows.
+func (c *sqlCommit) prepareView(ctx context.Context, r *result) (hasRows bool, _ error) {
+	db := c.to.db
+	exists, err := checkOwner(ctx, db, r.name, c.to.JobName)
 	if err != nil {
-		return err
+		return false, err
 	}
-	wanted, err := r.definitions(ctx, t.db)
+	wanted, err := r.definitions(ctx, db)
 	if err != nil {
-		return err
+		return false, err
 	}
 	if !exists {
-		err = t.db.exec(ctx, r.createStatement(wanted))
-	} else if err = t.db.exec(ctx, "DELETE FROM "+r.name); err == nil {
-		err = t.reshape(ctx, r, wanted)
+		return false, db.exec(ctx, r.createStatement(wanted))
+	}
+	actions, err := r.alterations(ctx, db, wanted)
+	if err == nil && len(actions) > 0 && !c.locks {
+		err = awaitReaders(ctx, db, r.name)
+		c.locks = true
+	}
+	if err == nil {
+		err = c.liftPolicies(ctx, r)
+	}
+	if err == nil && len(actions) > 0 {
+		err = c.to.reshape(ctx, r, actions)
+	}
+	if hasCode(err, lockNotAvailable) {
+		return false, &publish.Problem{Transient: true, Message: fmt.Sprintf("%s is replaced once the transactions that use it have ended", r.name)}
 	}
 	if err != nil {
+		return false, err
+	}
+	return db.holds(ctx, "EXISTS (SELECT FROM "+r.name+")")
+}
+
+// liftPolicies lets the commit see all rows that it replaces, although row security is forced on the table's owner.
+func (c *sqlCommit) liftPolicies(ctx context.Context, r *result) error {
+	if forced, err := c.to.db.holds(ctx, "row_security_active($1::text)", r.name); !forced {
 		return err
 	}
-	return t.claim(ctx, r.name)
+	c.locks = true
+	c.lastly += "; ALTER TABLE " + r.name + " FORCE ROW LEVEL SECURITY"
+	return c.to.db.alter(ctx, "ALTER TABLE "+r.name+" NO FORCE ROW LEVEL SECURITY")
 }
+
+// isReferenced is the condition that a foreign key refers to the table $1.
+const isReferenced = "EXISTS (SELECT FROM pg_constraint WHERE confrelid = to_regclass($1))"
 
 func (r *result) createStatement(wanted []definition) string {
 	var parts []string
@@ -84,10 +109,11 @@ const storedQuery = `SELECT attname,
 	(SELECT min(pg_describe_object(classid, objid, objsubid)) FROM pg_depend
 		WHERE refclassid = 'pg_class'::regclass AND refobjid = attrelid AND refobjsubid = attnum AND deptype = 'n'
 			AND NOT (classid = 'pg_constraint'::regclass AND objid IN (SELECT oid FROM pg_constraint WHERE conrelid = attrelid)))
-FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`
+FROM pg_attribute JOIN pg_type t ON t.oid = atttypid WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped AND attgenerated = ''
+ORDER BY attnum`
 
 // `alterations` returns the actions of ALTER TABLE that give a view's table the wanted columns and key. PostgreSQL cannot move a column, so
-// the columns that are out of order are dropped and added again.
+// the columns that are out of order are dropped and added again. A surrogate key stays where it is.
 func (r *result) alterations(ctx context.Context, db *connection, wanted []definition) (actions []string, _ error) {
 	stored := db.query(ctx, storedQuery, r.name)
 	if stored.Err != nil {
@@ -97,6 +123,9 @@ func (r *result) alterations(ctx context.Context, db *connection, wanted []defin
 	keepsKey := true
 	for _, row := range stored.Rows {
 		name, before := string(row[0]), len(actions)
+		if last := len(wanted) - 1; name == r.surrogate && last > 0 {
+			wanted = slices.Concat(wanted[last:], wanted[:last])
+		}
 		stays := len(wanted) > 0 && wanted[0].name == name
 		if !stays {
 			actions = append(actions, "DROP COLUMN "+quote(name))
@@ -117,13 +146,17 @@ func (r *result) alterations(ctx context.Context, db *connection, wanted []defin
 			unkey = []string{"DROP CONSTRAINT " + quote(string(row[2]))}
 		}
 		unkey = append(unkey, fmt.Sprintf("ALTER COLUMN %s DROP NOT NULL", quote(name)))
-		keepsKey = keepsKey && stays && slices.Contains(r.key, name)
+		keepsKey = keepsKey && len(actions) == before && slices.Contains(r.key, name)
 	}
 	for _, c := range wanted {
 		actions = append(actions, fmt.Sprintf("ADD COLUMN %s %s", quote(c.name), c.typ))
 	}
 	if keepsKey && len(unkey) == 1+len(r.key) {
 		return actions, nil
+	}
+	referenced := publish.Problemf("the new query changes the key of %s, but a foreign key refers to that table; drop the foreign key first", r.name)
+	if err := expect(ctx, db, referenced, "NOT "+isReferenced, r.name); err != nil {
+		return nil, err
 	}
 	if len(r.key) > 0 {
 		actions = append(actions, "ADD "+r.primaryKey())
@@ -144,21 +177,18 @@ UNION ALL SELECT concat_ws(' ', 'grant', privilege_type, attname, grantee), form
 UNION ALL SELECT 'comment ' || attname, format('COMMENT ON COLUMN %s.%I IS %L', id, attname, col_description(id, attnum))
 	FROM columns WHERE col_description(id, attnum) IS NOT NULL`
 
-// reshape alters the emptied table of a view, and restores the indexes and grants of the columns that have only moved.
-func (t *target) reshape(ctx context.Context, r *result, wanted []definition) error {
-	actions, err := r.alterations(ctx, t.db, wanted)
-	if err != nil || len(actions) == 0 {
+// reshape alters the table of a view, and restores the indexes and grants of the columns that have only moved. All rows change, so it first
+// deletes them, unless other rows may refer to them.
+func (t *target) reshape(ctx context.Context, r *result, actions []string) error {
+	if err := t.db.query(ctx, "DELETE FROM "+r.name+" WHERE NOT "+isReferenced, r.name).Err; err != nil {
 		return err
 	}
 	before := t.db.query(ctx, additionsQuery, r.name)
 	if before.Err != nil {
 		return before.Err
 	}
-	sql := "SET LOCAL lock_timeout = '2s'; " // while ALTER TABLE waits for its lock, it blocks all new readers
-	for _, action := range actions {
-		sql += fmt.Sprintf("ALTER TABLE %s %s; ", r.name, action)
-	}
-	if err := t.db.exec(ctx, sql+"SET LOCAL lock_timeout = DEFAULT"); err != nil {
+	alter := "; ALTER TABLE " + r.name + " "
+	if err := t.db.alter(ctx, alter+strings.Join(actions, alter)); err != nil {
 		return err
 	}
 	after := t.db.query(ctx, additionsQuery, r.name)

@@ -118,8 +118,12 @@ func (w *writer) sameKey(g *group) string {
 }
 
 func (w *writer) delete(ctx context.Context, g *group) error {
-	_, err := w.send(ctx, g, fmt.Sprintf("DELETE FROM %s stored USING given WHERE %s", w.name, w.sameKey(g)))
+	_, err := w.send(ctx, g, w.deletion(g))
 	return err
+}
+
+func (w *writer) deletion(g *group) string {
+	return fmt.Sprintf("DELETE FROM %s stored USING given WHERE %s", w.name, w.sameKey(g))
 }
 
 func (w *writer) upsert(ctx context.Context, g *group) error {

@@ -35,6 +35,7 @@ type target struct {
 	size        statementSize
 	// waitingSince is when the current commit first waited for another sink, or zero.
 	waitingSince time.Time
+	pace         pace
 }
 
 // Marker implements [publish.Target].
@@ -44,6 +45,9 @@ func (t *target) Marker(ctx context.Context, _ publish.Sequence) (f publish.Foun
 	}
 	if t.db == nil {
 		t.db, err = connect(ctx, t.config, t.env)
+		if err == nil && t.results != nil {
+			err = t.db.checkDirect(ctx)
+		}
 	}
 	if err == nil {
 		f, err = readMarker(ctx, t.db, t.SinkID)
@@ -52,7 +56,10 @@ func (t *target) Marker(ctx context.Context, _ publish.Sequence) (f publish.Foun
 }
 
 // Due implements [publish.Target].
-func (t *target) Due(waiting []publish.Unit, _ bool) (int, time.Duration) {
+func (t *target) Due(waiting []publish.Unit, urgent bool) (int, time.Duration) {
+	if wait := t.pace.delay(waiting); wait > 0 && !urgent {
+		return 0, wait
+	}
 	if t.results != nil {
 		return min(publish.Fitting(waiting, commitBytes), mostReleases), 0
 	}
@@ -92,7 +99,7 @@ func (t *target) Commit(ctx context.Context, expected publish.Found, next publis
 func (t *target) begin(ctx context.Context, expected publish.Found, next publish.Marker) error {
 	if err := t.db.exec(ctx, fmt.Sprintf(`BEGIN ISOLATION LEVEL READ COMMITTED; SET LOCAL application_name = '%s'; SET LOCAL lock_timeout = %d;
 		SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`,
-		t.applicationName(), t.lockTimeout.Milliseconds())); err != nil {
+		applicationName(t.SinkID), t.lockTimeout.Milliseconds())); err != nil {
 		return err
 	}
 	moved, err := moveMarker(ctx, t.db, t.SinkID, expected.Version, next)
@@ -106,10 +113,10 @@ func (t *target) begin(ctx context.Context, expected publish.Found, next publish
 	return err
 }
 
-// applicationName returns the application_name that marks the transactions of this sink id. The id itself cannot be used, because
+// applicationName returns the application_name that marks the transactions of a sink id. The id itself cannot be used, because
 // it may exceed the 63 bytes that the server keeps.
-func (t *target) applicationName() string {
-	return fmt.Sprintf("holdfast %.16x", sha256.Sum256([]byte(t.SinkID)))
+func applicationName(sinkID string) string {
+	return fmt.Sprintf("holdfast %.16x", sha256.Sum256([]byte(sinkID)))
 }
 
 // endZombies terminates the other transactions of this sink id. It also doubles the lock timeout, because after a fork two
@@ -119,7 +126,7 @@ func (t *target) endZombies(ctx context.Context) error {
 	if err := t.db.exec(ctx, "ROLLBACK"); err != nil {
 		return err
 	}
-	r := t.db.query(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = $1 AND datname = current_database() AND pid <> pg_backend_pid()", t.applicationName())
+	r := t.db.query(ctx, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name = $1 AND datname = current_database() AND pid <> pg_backend_pid()", applicationName(t.SinkID))
 	if len(r.Rows) > 0 {
 		t.Log.Warn("ended the transaction of an earlier publisher, which kept the marker locked")
 	}
@@ -139,5 +146,6 @@ func (t *target) Close() {
 	if t.db != nil {
 		t.db.close()
 		t.db = nil
+		t.pace = pace{}
 	}
 }

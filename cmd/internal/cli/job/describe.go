@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -99,6 +100,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	}
 	if v.Reason != nil {
 		a.WriteField(w, "reason", "%s", v.Reason.Line())
+	}
+	if v.Results != nil {
+		a.WriteField(w, "results", "%s", view.Printable(cmp.Or(v.Results.Complaint(), v.Results.State)))
 	}
 	if v.Locked {
 		a.WriteField(w, "locked", "a new version has to name generation %d, which it replaces; `holdfast unlock` ends that", v.Generation)

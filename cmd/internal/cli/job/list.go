@@ -172,7 +172,9 @@ func (a *Commands) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
 		if j.CheckpointsHeld != "" {
 			notes = append(notes, j.Name+": "+j.CheckpointsHeld)
 		}
-		if j.reason != "" {
+		if complaint := j.Results.Complaint(); complaint != "" {
+			notes = append(notes, fmt.Sprintf("the results of %s are not current (%s)", j.Name, view.Printable(complaint)))
+		} else if j.reason != "" {
 			notes = append(notes, fmt.Sprintf("%s is SUSPENDED: %s", j.Name, j.reason))
 		}
 	}

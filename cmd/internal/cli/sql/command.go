@@ -27,7 +27,7 @@ type command struct {
 	*core.App
 	text, name, database, password, savepoint string
 	parallelism                               int
-	local, rebuild, remove                    bool
+	local, rebuild, remove, acceptLoss        bool
 	settings, dataRoots                       []string
 
 	// `private` is the node of --local. leavesNothing is set while it has nothing to continue or to clean up.
@@ -68,6 +68,7 @@ may use the files below the current directory. The password comes from the URL, 
 	flags.IntVarP(&c.parallelism, "parallelism", "p", 0, "`number` of subtasks for each operator that can have several (default 1)")
 	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides SET; may be repeated")
 	flags.BoolVar(&c.rebuild, "rebuild", false, "drop the job's state, read the sources again, and then replace the results")
+	flags.BoolVar(&c.acceptLoss, "accept-loss", false, "replace results even if their topics have lost older records")
 	flags.BoolVar(&c.remove, "remove", false, "end the job of --name, and drop its state and its replication slot, but not its results")
 	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
 	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
@@ -97,7 +98,7 @@ func (c *command) request(args []string, stdin io.Reader) (_ *holdfastv1.SubmitS
 	case c.rebuild && c.savepoint != "":
 		return nil, exit.Errorf(exit.Usage, "--rebuild starts without state and --from-savepoint starts with state; use only one of them")
 	}
-	r := &holdfastv1.SubmitSqlRequest{Text: c.text, Name: c.name, Rebuild: c.rebuild, Remove: c.remove, RequestId: jobs.RequestID()}
+	r := &holdfastv1.SubmitSqlRequest{Text: c.text, Name: c.name, Rebuild: c.rebuild, Remove: c.remove, AcceptLoss: c.acceptLoss, RequestId: jobs.RequestID()}
 	if len(args) > 0 {
 		if r.Text, err = readScript(args[0], stdin); err != nil {
 			return nil, exit.Errorf(exit.Usage, "%w", err)

@@ -73,13 +73,23 @@ func (f *follower) outcome() (done bool, _ error) {
 			return true, exit.Errorf(exit.Refused, "%s", view.Printable(blocked[0].Text))
 		}
 		return view.UnpublishedUnits(view.SinksOf(f.last.GetSinks())) == 0, nil
-	case now == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED:
+	case f.last.GetSummary().GetResults().GetState() == jobview.Stopped && !jobs.Ended(now):
+		return true, exit.Errorf(exit.Failure, "%s", view.Printable(f.last.GetSummary().GetResults().GetCause()))
+	case now == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED && !f.awaitsDatabase():
 		reason, _, _ := strings.Cut(f.last.GetReason().GetMessage(), "; once that is fixed")
 		return true, exit.Errorf(exit.Failure, "%s", view.Printable(reason))
 	case jobs.Ended(now):
 		return true, exit.Errorf(exit.Failure, "the job has ended: %s", view.Printable(cmp.Or(f.last.GetReason().GetMessage(), "it was cancelled")))
 	}
 	return false, nil
+}
+
+// maintains reports whether the job keeps results current for good, so that the leader supervises it.
+func (f *follower) maintains() bool { return !f.answer.GetBounded() && f.answer.GetOutputUid() == "" }
+
+// awaitsDatabase reports whether a suspended job continues by itself once its database fits the script.
+func (f *follower) awaitsDatabase() bool {
+	return f.maintains() && holdsSlot(f.last) && f.last.GetReason().GetMetadata()["source_state"] != ""
 }
 
 func (f *follower) awaitsTakeOver() bool {
@@ -97,7 +107,7 @@ func (f *follower) warn(since time.Time) {
 		}
 	}
 	for _, k := range f.last.GetSinks() {
-		if k.GetProblem() != nil && f.answer.GetOutputUid() == "" {
+		if k.GetProblem() != nil && f.answer.GetOutputUid() == "" && !f.maintains() {
 			warnings = append(warnings, "the results are not written: "+k.GetProblem().GetMessage())
 		}
 	}
@@ -129,6 +139,17 @@ func (f *follower) report() {
 func (f *follower) currentState() (text string, urgent bool) {
 	if f.answer.GetBounded() {
 		return readprogress.Of(f.last), false
+	}
+	switch results := f.last.GetSummary().GetResults(); {
+	case !f.maintains():
+	case results == nil:
+		return "", false
+	case results.State == jobview.Current:
+		return "the results are current", true
+	case results.State == jobview.Altered:
+		return "warning: " + results.Cause, true
+	default:
+		return "the results wait: " + results.Cause, results.State == jobview.Failed
 	}
 	newest := f.last.GetSummary().GetLatestCompletedCheckpoint()
 	if newest <= f.firstCheckpoint {

@@ -34,6 +34,9 @@ func (c *command) runLocal(ctx context.Context, r *holdfastv1.SubmitSqlRequest) 
 		r.Name = cmp.Or(c.name, name, "select")
 		return c.selectLocally(ctx, r)
 	}
+	if !c.rebuild { // a private node has one job, so the node must not choose another name
+		r.Name = cmp.Or(c.name, name)
+	}
 	return c.runNamed(ctx, cmp.Or(c.name, name), r)
 }
 
@@ -41,7 +44,7 @@ func (c *command) runNamed(ctx context.Context, name string, r *holdfastv1.Submi
 	dir := core.PrivateDir("sql-" + name)
 	err := c.onPrivateNode(ctx, dir, r)
 	if errors.Is(err, core.ErrPrivateNodeInUse) {
-		return exit.Errorf(exit.Refused, "another `holdfast sql --local` is running this job in %s; interrupt it first", dir)
+		return exit.Errorf(exit.Refused, "another `holdfast sql --local` is running this job in %s; interrupt it first, or give a different script its own --name", dir)
 	}
 	return err
 }

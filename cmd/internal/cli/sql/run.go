@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -42,7 +44,7 @@ func (c *command) run(ctx context.Context, r *holdfastv1.SubmitSqlRequest) error
 		c.leavesNothing = c.leavesNothing && exit.CodeOf(err) == exit.Refused // after other errors the job may exist
 		return err
 	}
-	removed := (c.remove || len(answer.GetDropped()) > 0) && len(answer.GetWarnings()) == 0
+	removed := (c.remove || len(answer.GetDropped()) > 0) && len(answer.GetWarnings()) == 0 && c.local && !hasJob(ctx, cluster)
 	c.leavesNothing = removed || c.leavesNothing && answer.GetJobId() == ""
 	for _, warning := range answer.GetWarnings() {
 		c.Note("warning: %s", view.Printable(warning))
@@ -63,6 +65,12 @@ func (c *command) run(ctx context.Context, r *holdfastv1.SubmitSqlRequest) error
 		f.sayWhatStays()
 	}
 	return err
+}
+
+// hasJob reports whether a cluster may have a job that runs or can be continued.
+func hasJob(ctx context.Context, cluster *connect.Cluster) bool {
+	all, err := jobs.List(ctx, cluster)
+	return err != nil || slices.ContainsFunc(all, func(s *holdfastv1.JobSummary) bool { return !jobs.Ended(s.GetStatus()) || s.GetResults() != nil })
 }
 
 func (c *command) submit(ctx context.Context, cluster *connect.Cluster, r *holdfastv1.SubmitSqlRequest) (answer *holdfastv1.SubmitSqlResponse, _ error) {

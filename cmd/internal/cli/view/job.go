@@ -30,6 +30,8 @@ type Job struct {
 	// RecordsPerSecond and Lag describe the sources. They are set only in a list of jobs.
 	RecordsPerSecond *float64 `json:"records_per_second,omitempty"`
 	Lag              *int64   `json:"lag,omitempty"`
+	// Results is set for a SQL job whose input does not end.
+	Results *jobview.Results `json:"results,omitempty"`
 	Dropped
 }
 
@@ -42,7 +44,7 @@ func JobOf(j *holdfastv1.JobSummary) Job {
 		Subtasks: j.GetSubtasks(), SubtasksRunning: j.GetSubtasksRunning(),
 		LatestCompletedCheckpoint: j.GetLatestCompletedCheckpoint(), Restarts: j.GetRestarts(),
 		CheckpointsHeld: j.GetCheckpointsHeld(), Generation: j.GetGeneration(), Release: j.GetRelease(),
-		RecordsPerSecond: j.RecordsPerSecond, Lag: j.Lag,
+		RecordsPerSecond: j.RecordsPerSecond, Lag: j.Lag, Results: jobview.ResultsOf(j),
 		Dropped: Dropped{j.GetLate(), j.GetSkipped(), j.GetDeadLettered()},
 	}
 }

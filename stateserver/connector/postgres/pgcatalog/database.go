@@ -182,11 +182,6 @@ func (d *Database) Enum(ctx context.Context, schema, name string) (*planv1.Type,
 	return t, nil
 }
 
-// DropView drops a table that Holdfast has created for a materialized view, with its rows in Holdfast's own tables. It refuses any other table.
-func (d *Database) DropView(ctx context.Context, schema, name string) error {
-	return d.explain(postgres.DropView(ctx, d.pg, schema, name))
-}
-
 // SetFullIdentity gives a table REPLICA IDENTITY FULL. It waits only briefly for the lock, because waiting blocks other queries of the table.
 func (d *Database) SetFullIdentity(ctx context.Context, schema, name string) error {
 	sql := "SET LOCAL lock_timeout = '2s'; ALTER TABLE " + postgres.QualifiedName(schema, name) + " REPLICA IDENTITY FULL"

@@ -79,7 +79,7 @@ func (j *job) source() source.Source {
 	return s
 }
 
-func (j *job) name() string { return nameOf(j.spec.Owner) }
+func (j *job) name() string { return NameOf(j.spec.Owner) }
 
 func (j *job) stop() {
 	if j.reader != nil {

@@ -69,7 +69,7 @@ type config struct {
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 
 func parse(spec connector.Spec, env *connector.Env) (_ *config, err error) {
-	c := &config{spec: spec, env: env, name: nameOf(spec.Owner)}
+	c := &config{spec: spec, env: env, name: NameOf(spec.Owner)}
 	if err := settings.Fill(spec.Properties, &c.Settings); err != nil {
 		return nil, err
 	}
@@ -116,8 +116,8 @@ func (c *config) declaredFields() (rows.Columns, error) {
 
 var notInName = regexp.MustCompile(`[^a-z0-9]+`)
 
-// nameOf returns a name that is valid for a slot, shows the job, and differs for every source of every job and cluster.
-func nameOf(o connector.Owner) string {
+// NameOf returns a name that is valid for a slot, shows the job, and differs for every source of every job and cluster.
+func NameOf(o connector.Owner) string {
 	job := notInName.ReplaceAllString(strings.ToLower(o.JobName), "_")
 	return fmt.Sprintf("holdfast_%.32s_%x", job, hashOf(o))
 }
@@ -190,9 +190,9 @@ func (s tableSource) Spec() (source.Spec, error) {
 func (tableSource) HoldsTime() bool { return true }
 
 // DiscoverSplits implements [source.Source]. It checks the set-up for a new job (P9). A job with state is not refused here, because
-// it would end; its reader suspends it instead.
+// it would end; its reader suspends it instead. Neither is a SQL job, which its submission has checked.
 func (s tableSource) DiscoverSplits(ctx context.Context, options source.DiscoverOptions) ([]source.Split, error) {
-	if !options.Restored {
+	if !options.Restored && s.spec.SQL == nil {
 		if err := s.checkSetUp(ctx); err != nil {
 			return nil, s.refusal(err)
 		}

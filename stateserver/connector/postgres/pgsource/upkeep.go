@@ -61,7 +61,7 @@ func (c *config) release(ctx context.Context) error {
 	}
 	defer db.close()
 	var found struct{}
-	const drop = "SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE slot_name = $1"
+	const drop = "SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()"
 	if c.Slot != c.name {
 		if err := db.get(ctx, &found, drop, c.name); err != nil {
 			return err

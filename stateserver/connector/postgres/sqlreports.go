@@ -1,0 +1,82 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+)
+
+// Findings is what the leader of a job learns from a database.
+type Findings struct {
+	// Rival is set while another job runs in this one's place.
+	Rival *RivalError
+	// Doubts says which tables may differ from their queries, and why.
+	Doubts []string
+	// Restoring is set while pg_restore is connected. It would fail on any object that Holdfast creates meanwhile.
+	Restoring bool
+}
+
+// Add adds the findings in another database.
+func (f *Findings) Add(other Findings) {
+	*f = Findings{cmp.Or(f.Rival, other.Rival), append(f.Doubts, other.Doubts...), f.Restoring || other.Restoring}
+}
+
+// attendQuery shows the time in the name of the session, which costs no write.
+const attendQuery = `SELECT set_config('application_name', concat('holdfast owner ', ` + clusterJob + `, ' ', date_part('epoch', now())::int8), NOT $2::bool),
+	EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'pg_restore') AS restoring,
+	has_table_privilege(to_regclass('holdfast_owners'), 'UPDATE') AND has_table_privilege(to_regclass('holdfast_targets'), 'SELECT') AS installed FROM me`
+
+const standingQuery = `SELECT (SELECT count(*) FROM holdfast_owners o WHERE (o.cluster, o.job, o.slots) = (me.cluster, me.job, me.slots)
+		AND o.name = ANY (me.names) AND o.login = session_user AND ` + inCharge + `) = cardinality(me.names) AS owns,
+	EXISTS (SELECT FROM holdfast_owners o WHERE o.job = me.job AND state = 'displaced') AS succeeds,
+	ARRAY(SELECT doubt FROM holdfast_targets t WHERE t.job = me.job AND t.name = ANY (me.names) AND doubt IS NOT NULL ORDER BY name) AS doubts FROM me`
+
+// Attend shows that the job runs, and must be called every few seconds. It claims the job's tables if no running job has them, and
+// if `runs` confirms that the job has not just been ended.
+func (r *Registry) Attend(ctx context.Context, runs func() bool) (Findings, error) {
+	var f struct {
+		Findings
+		Installed, Owns, Succeeds bool
+	}
+	if err := r.get(ctx, &f, attendQuery, fmt.Sprint(r.db.isDirect())); err != nil || f.Restoring && !f.Installed {
+		return f.Findings, err
+	}
+	if f.Installed {
+		if err := r.get(ctx, &f, standingQuery); err != nil || f.Restoring {
+			return f.Findings, err
+		}
+	}
+	if f.Owns && f.Succeeds {
+		_, _ = r.dropAbandoned(ctx) // the next call tries again
+	}
+	if f.Owns {
+		return f.Findings, nil
+	}
+	err := r.BeginClaim(ctx, false)
+	if errors.As(err, &f.Rival) {
+		return f.Findings, r.change(ctx, `INSERT INTO holdfast_owners (cluster, job, name, login, slots, state, since)
+			SELECT cluster, job, unnest(names), session_user, slots, 'displaced', now() FROM me ON CONFLICT DO NOTHING`)
+	}
+	if err == nil && !runs() {
+		return f.Findings, r.db.exec(ctx, "ROLLBACK")
+	}
+	if err == nil {
+		_, err = r.Commit(ctx)
+	}
+	return f.Findings, err
+}
+
+// Report stores the state of the job's results, if it has changed. A pooler hides the name of a session, so a job behind one renews a lease.
+func (r *Registry) Report(ctx context.Context, state, cause string) error {
+	return r.change(ctx, `UPDATE holdfast_owners o SET state = $2, error = nullif($3, ''), since = CASE state WHEN $2 THEN since ELSE now() END,
+			lease = CASE WHEN pooled THEN now() + interval '30 s' END
+		FROM me, (SELECT NOT $4::bool AS pooled, set_config('synchronous_commit', 'off', true)) session
+		WHERE (o.cluster, o.job) = (me.cluster, me.job) AND o.name = ANY (me.names) AND `+inCharge+` AND ((state, coalesce(error, '')) <> ($2, $3)
+			OR CASE WHEN pooled THEN coalesce(lease < now() + interval '15 s', true) ELSE lease IS NOT NULL END)`, state, cause, fmt.Sprint(r.db.isDirect()))
+}
+
+// Blockers returns the server's processes whose locks keep the commit of a sink waiting.
+func (r *Registry) Blockers(ctx context.Context, sinkID string) ([]string, error) {
+	return r.list(ctx, "SELECT DISTINCT unnest(pg_blocking_pids(pid)) FROM pg_stat_activity WHERE application_name = $2 ORDER BY 1", applicationName(sinkID))
+}

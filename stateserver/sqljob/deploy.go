@@ -1,0 +1,184 @@
+package sqljob
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/backoff"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/stateserver/access"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
+	"github.com/holdfast-io/holdfast/stateserver/failure"
+)
+
+// takeOverWait is how long a call waits for a new generation to take its job over.
+const takeOverWait = 10 * time.Second
+
+// submit submits a plan. It continues the state of the plan `earlier`, unless that is nil. All checks precede the first change (rule Q34).
+func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
+	if err := x.checkSuccession(ctx, next, earlier); err != nil {
+		return err
+	}
+	request, err := x.requestFor(ctx, next)
+	if err != nil {
+		return err
+	}
+	if err := x.node.Planned().Check(ctx, request.Spec, next != earlier); err != nil {
+		return err
+	}
+	inherits := false
+	if earlier == nil {
+		if inherits, err = x.checkFreshStart(ctx, next); err != nil {
+			return err
+		}
+	}
+	claims, err := x.beginClaims(ctx, next, earlier != nil)
+	if err == nil && earlier == nil {
+		err = x.prepareSources(ctx, next)
+	}
+	if err != nil {
+		return err
+	}
+	request.Fresh = earlier == nil && x.current != nil
+	if err := x.start(ctx, next, request); err != nil {
+		return err
+	}
+	x.commitClaims(ctx, claims)
+	x.awaitTakeOver(ctx)
+	if earlier == nil && next.terminal() == nil {
+		x.release(ctx, x.before, next)
+		x.sweep(ctx, next, inherits)
+	}
+	return nil
+}
+
+// checkSuccession refuses a plan that may not follow the current job.
+func (x *submission) checkSuccession(ctx context.Context, next, earlier *stored) error {
+	name := x.response.Name
+	if x.current != nil && !traits.IsSQL(x.current.GetSpec()) {
+		return fmt.Errorf("the job %s belongs to a program; give this one another name with --name", name)
+	}
+	if x.before != nil && x.before.terminal() == nil {
+		if err := cmp.Or(x.checkRelated(next), x.checkDatabases(ctx, next)); err != nil {
+			return err
+		}
+	}
+	switch {
+	case earlier != nil && !continues(next.plan, earlier.plan):
+		return fmt.Errorf("the state of the job %s belongs to another query; --rebuild reads the sources again, and then replaces the results", name)
+	case earlier == nil && x.request.GetSettings()[savepointKey] != "":
+		return errors.New("the savepoint is not that of a SQL job")
+	}
+	return nil
+}
+
+// checkFreshStart makes the checks of a job without state. It reports whether that job inherits views.
+func (x *submission) checkFreshStart(ctx context.Context, next *stored) (inherits bool, err error) {
+	if x.rebuilds() && !x.unasked {
+		if err := mayEnd(ctx, x.current); err != nil {
+			return false, err
+		}
+	}
+	if inherits, err = x.checkTables(ctx, next); err != nil {
+		return false, err
+	}
+	for _, r := range next.results() {
+		if x.rebuilds() && !r.GetOwned() && next.terminal() == nil {
+			x.warnf("%s is not a materialized view, so it keeps the rows that the earlier job wrote", r.GetName())
+		}
+	}
+	return inherits, x.checkHistory(ctx, next)
+}
+
+func (x *submission) rebuilds() bool {
+	return x.current != nil && (x.request.GetRebuild() || x.repairs)
+}
+
+// prepareSources makes sure that the databases can be followed.
+func (x *submission) prepareSources(ctx context.Context, next *stored) error {
+	if err := x.setIdentities(ctx, next.plan); err != nil {
+		return err
+	}
+	for _, o := range next.operators(readsDatabase) {
+		spec, err := sourceSpec(x.node, x.response.Name, o)
+		if err == nil {
+			err = pgsource.Connector{}.Probe(ctx, spec, x.catalog.table.Env)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// sourceSpec returns the specification with which a job opens a source.
+func sourceSpec(node Node, job string, o *planv1.Operator) (connector.Spec, error) {
+	c, owner := connectorOf(o), connector.Owner{ClusterID: node.Link().ClusterID(), JobName: job, OperatorUID: o.Uid}
+	return connector.ForSource(connector.Spec{Connector: c.Name, Topics: c.Topics, Properties: withEdition(c.Properties), Owner: owner, SQL: o})
+}
+
+// start proposes the job. A rebuild takes the current job over, where that is possible.
+func (x *submission) start(ctx context.Context, next *stored, request *holdfastv1.SubmitRequest) error {
+	rebuilds := request.Fresh && x.rebuilds()
+	if rebuilds && (!feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) || next.terminal() != nil || x.movesSlot(ctx, next)) {
+		if err := x.abandon(ctx, x.current); err != nil {
+			return err
+		}
+	}
+	if x.unasked { // the job may have been ended or replaced meanwhile
+		request.StandsBy = true
+		request.ReplacesGeneration = x.current.GetSummary().GetGeneration()
+	}
+	submitted, err := x.node.Planned().Submit(ctx, request)
+	if err != nil {
+		return err
+	}
+	if x.unasked && submitted.GetJoined() {
+		return errors.New("the job has ended")
+	}
+	if rebuilds {
+		x.node.Planned().Forget(ctx, x.response.Name)
+	}
+	x.answer(next, submitted.GetJobId())
+	x.response.Joined = submitted.GetJoined()
+	x.response.Warnings = append(x.response.Warnings, submitted.GetWarnings()...)
+	return nil
+}
+
+// awaitTakeOver lets the user's next command find the new generation.
+func (x *submission) awaitTakeOver(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, takeOverWait)
+	defer cancel()
+	waits := func(g *holdfastv1.Generation) bool {
+		return g.GetJobId() == x.response.JobId && g.GetStatus() == holdfastv1.GenerationStatus_GENERATION_STATUS_CANDIDATE
+	}
+	for x.alive() && !x.response.Joined && backoff.Sleep(ctx, 50*time.Millisecond) == nil {
+		d, err := x.node.Planned().Describe(ctx, x.response.Name)
+		if err == nil && (coordinator.Ended(d.GetSummary().GetStatus()) || !slices.ContainsFunc(d.GetGenerations(), waits)) {
+			return
+		}
+	}
+}
+
+// resume continues the current job, which is suspended.
+func (x *submission) resume(ctx context.Context) error {
+	if e := access.Require(ctx, access.Operate, x.response.Name); e != nil {
+		return failure.Status(e)
+	}
+	err := x.node.Planned().Resume(ctx, x.current.GetSummary().GetJobId())
+	if err != nil {
+		if now, _ := x.node.Planned().Describe(ctx, x.response.Name); now != nil && !isSuspended(now) { // the leader was quicker
+			return nil
+		}
+	}
+	return err
+}

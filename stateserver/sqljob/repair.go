@@ -1,0 +1,155 @@
+package sqljob
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"google.golang.org/grpc/status"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+// A trouble is a reason to plan a job's script again (rule Q36).
+type trouble int
+
+const (
+	noTrouble trouble = iota
+	// stalled: the source has waited for some time. The script's names may now stand for other tables.
+	stalled
+	// outdated: the source has suspended the job, or a table refuses its rows. Another plan may fit the database.
+	outdated
+	// diverged: a table does not hold what the job has written.
+	diverged
+)
+
+func troubleOf(d *holdfastv1.JobDescription) (t trouble) {
+	if isSuspended(d) && d.GetReason().GetMetadata()["source_state"] != "" {
+		t = outdated
+	}
+	for _, k := range d.GetSinks() {
+		switch p := k.GetProblem(); {
+		case k.GetConnector() != "postgres":
+		case p.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST, p.GetMetadata()[postgres.Diverged] != "":
+			return diverged
+		case p.GetOutcome() == holdfastv1.Outcome_OUTCOME_FINAL:
+			t = outdated
+		}
+	}
+	return t
+}
+
+func isSuspended(d *holdfastv1.JobDescription) bool {
+	return d.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED
+}
+
+// repeat runs the script that the current job has already. It repairs that job if it needs it.
+func (x *submission) repeat(ctx context.Context, same *stored) error {
+	t := troubleOf(x.current)
+	if x.lacksView(ctx, same, false) {
+		t = diverged
+	}
+	if t != noTrouble {
+		if replaced, err := x.repair(ctx, same, t); replaced || err != nil && (t == diverged || !errors.As(err, new(manualRebuild))) {
+			return err
+		} else if err != nil {
+			x.warnf("the database has changed since the job was planned. If the job stops again: %v", err)
+		}
+	}
+	if err := x.submit(ctx, same, same); err != nil || !x.response.Joined || !isSuspended(x.current) {
+		return err
+	}
+	return x.resume(ctx)
+}
+
+// lacksView reports whether the table of a view is known to be missing. With `dropped`, the database must still know that it had the table.
+func (x *submission) lacksView(ctx context.Context, s *stored, dropped bool) (lacks bool) {
+	wasWritten := slices.ContainsFunc(x.current.GetSinks(), func(k *holdfastv1.SinkDescription) bool { return k.GetPublished() > 0 || k.GetProblem() != nil })
+	_ = x.eachTable(ctx, s, func(_ *postgres.Registry, t postgres.Table) error { // the job itself reports a database that is away
+		lacks = lacks || t.Owned && !t.Exists && (t.Job != "" || wasWritten && !dropped)
+		return nil
+	})
+	return lacks
+}
+
+// manualRebuild says why a job that needs a rebuild does not get one by itself.
+type manualRebuild struct{ error }
+
+func (e manualRebuild) Error() string {
+	return "the job is not rebuilt by itself, because " + e.error.Error()
+}
+
+// repair replaces the current job if a new plan or a rebuild ends its trouble, and reports whether it did.
+func (x *submission) repair(ctx context.Context, old *stored, t trouble) (replaced bool, err error) {
+	next := old
+	if x.request.GetText() != "" {
+		if next, err = x.compile(ctx); next == nil {
+			return false, err
+		}
+		next.script.Digest = old.script.Digest
+		next.script.Settings = old.script.Settings
+	}
+	fits := continues(next.plan, old.plan)
+	switch {
+	case t == stalled && slices.Equal(inputsOf(next), inputsOf(old)), t == outdated && fits && sameSources(next, old):
+		return false, nil
+	case !slices.Equal(next.resultNames(), old.resultNames()):
+		return false, fmt.Errorf("its script would now write to %s; restore the search path", strings.Join(next.resultNames(), ", "))
+	case t == diverged || !fits:
+		if err := checkRecomputable(next); err != nil {
+			return false, manualRebuild{err}
+		}
+		old = nil
+	}
+	x.repairs = true
+	return true, x.submit(ctx, next, old)
+}
+
+// inputsOf returns the names of the tables and views that a plan reads.
+func inputsOf(s *stored) (names []string) {
+	for _, o := range s.operators(readsDatabase) {
+		names = slices.Concat(names, connectorOf(o).GetTopics(), slices.Sorted(maps.Keys(o.GetSource().GetViews())))
+	}
+	return names
+}
+
+// sameSources reports whether two plans assume the same of their databases.
+func sameSources(a, b *stored) bool {
+	return slices.EqualFunc(a.operators(readsDatabase), b.operators(readsDatabase), func(a, b *planv1.Operator) bool { return proto.Equal(a.GetSource(), b.GetSource()) })
+}
+
+// requestOf returns the request that has given a stored plan. Its text is empty if the job has not kept enough of the script.
+func requestOf(name string, s *stored) *holdfastv1.SubmitSqlRequest {
+	r := &holdfastv1.SubmitSqlRequest{
+		Name: name, Text: s.script.GetText(), Database: s.script.GetDatabase(), Directory: s.script.GetDirectory(), Settings: s.script.GetOverrides(),
+	}
+	if r.Text != "" || s.script.GetDefinitions() == "" || checkRecomputable(s) != nil {
+		return r
+	}
+	// Release 0.4.0 has stored only the definitions of views. They suffice for a script that declares no server.
+	database := connectorOf(s.operators(writesDatabase)[0]).GetProperties()
+	isElsewhere := func(o *planv1.Operator) bool {
+		return connectorOf(o) != nil && !maps.Equal(connectorOf(o).GetProperties(), database)
+	}
+	if len(s.operators(isElsewhere)) == 0 {
+		r.Database = database
+		r.Text = fmt.Sprintf("SET TIME ZONE '%s';\n%s", strings.ReplaceAll(s.plan.GetSession().GetTimeZone(), "'", "''"), s.script.GetDefinitions())
+	}
+	return r
+}
+
+// obstacleText says in one line why a repair has failed.
+func obstacleText(err error) string {
+	if r, ok := errors.AsType[*refusal.Error](err); ok {
+		return strings.TrimSuffix("the script does not fit the database now: "+r.Message+"; "+r.Hint, "; ") +
+			". The job continues once the database fits again, or when you submit a corrected script with --rebuild"
+	}
+	return status.Convert(err).Message()
+}

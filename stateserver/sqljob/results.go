@@ -1,0 +1,90 @@
+package sqljob
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
+)
+
+// connectorOf returns the connector of a source or a gate, or nil.
+func connectorOf(o *planv1.Operator) *planv1.Connector {
+	return cmp.Or(o.GetSource().GetConnector(), o.GetGate().GetConnector())
+}
+
+func usesDatabase(o *planv1.Operator) bool   { return connectorOf(o).GetName() == "postgres" }
+func readsDatabase(o *planv1.Operator) bool  { return usesDatabase(o) && o.GetSource() != nil }
+func writesDatabase(o *planv1.Operator) bool { return usesDatabase(o) && o.GetGate() != nil }
+
+// operators returns the operators for which `keep` is true. `s` may be nil.
+func (s *stored) operators(keep func(*planv1.Operator) bool) []*planv1.Operator {
+	if s == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.plan.GetOperators()), func(o *planv1.Operator) bool { return !keep(o) })
+}
+
+func (s *stored) results() (all []*planv1.Result) {
+	for _, o := range s.plan.GetOperators() {
+		all = append(all, o.GetGate().GetResults()...)
+	}
+	return all
+}
+
+func (s *stored) resultNames() (names []string) {
+	for _, r := range s.results() {
+		names = append(names, nameOf(r))
+	}
+	return names
+}
+
+func nameOf(r *planv1.Result) string { return strings.TrimPrefix(r.GetSchema()+"."+r.GetName(), ".") }
+
+// writes reports whether the plan has a table, whose name is qualified and quoted. `s` may be nil.
+func (s *stored) writes(table string) bool {
+	return s != nil && slices.ContainsFunc(s.results(), func(r *planv1.Result) bool { return postgres.QualifiedName(r.Schema, r.Name) == table })
+}
+
+// openRegistry connects to the database of a source or a gate. The submission has authorized its secrets and its place.
+func openRegistry(ctx context.Context, node Node, job string, s *stored, o *planv1.Operator) (*postgres.Registry, error) {
+	owner := postgres.Owner{Cluster: node.Link().ClusterID(), Job: job, Results: o.GetGate().GetResults()}
+	for _, source := range s.operators(readsDatabase) {
+		owner.Slots = append(owner.Slots, pgsource.NameOf(connector.Owner{ClusterID: owner.Cluster, JobName: job, OperatorUID: source.Uid}))
+	}
+	return postgres.OpenRegistry(ctx, connectorOf(o).GetProperties(), node.Connectors().Env, owner)
+}
+
+// eachTable calls `visit` with each table that a plan writes. It stops at the first error.
+func (x *submission) eachTable(ctx context.Context, s *stored, visit func(*postgres.Registry, postgres.Table) error) error {
+	for _, gate := range s.operators(writesDatabase) {
+		registry, err := x.registry(ctx, s, gate)
+		if err != nil {
+			return err
+		}
+		tables, err := registry.Tables(ctx)
+		for i := 0; err == nil && i < len(tables); i++ {
+			err = visit(registry, tables[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// registry is like openRegistry, for a connection that ends with the submission.
+func (x *submission) registry(ctx context.Context, s *stored, o *planv1.Operator) (*postgres.Registry, error) {
+	if opened := x.registries[o]; opened != nil {
+		return opened, nil
+	}
+	opened, err := openRegistry(ctx, x.node, x.response.Name, s, o)
+	if err == nil {
+		x.registries[o] = opened
+	}
+	return opened, err
+}
