@@ -9,7 +9,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 # PostgreSQL and PgBouncer of Debian 12 and 13, and of Ubuntu 24.04 and 22.04.
 versions=('15 1.18' '17 1.24' '16 1.22' '14 1.16')
-programs=(initdb pg_ctl pg_dump pgbench postgres psql pgbouncer)
+programs=(initdb pg_ctl pg_dump pg_restore pgbench postgres psql pgbouncer)
 dir=$PWD/build/postgres
 
 # apt runs apt-get with package lists of its own, which any user may update.

@@ -72,6 +72,7 @@ var commitGroups = []group{
 		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")),
 	},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated|Shop)_", needs: list("programs", "postgres")},
+	{name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), flags: list("-parallel=4"), needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
 		needs: slices.Concat(list("programs", "last release", "postgres"), clients),
@@ -268,6 +269,14 @@ var releaseGroups = []group{
 	{
 		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",
 		needs: list("programs", "formats"), env: list("HOLDFAST_TEST_LARGE_FILES=1"), limit: longRun,
+	},
+	{
+		name: "sql", tier: release, packages: list("integration/e2e/operating"), variant: true,
+		flags: list("-histories=100", "-seed=100", "-parallel=6"), needs: list("programs", "postgres"), limit: longRun,
+	},
+	{
+		name: "postgres", tier: release, packages: list("integration/e2e/operating"), variant: true, goTest: newestPostgres,
+		flags: list("-histories=100", "-seed=200", "-parallel=6"), needs: list("programs"), limit: longRun,
 	},
 	{
 		name: "sql", tier: release, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
