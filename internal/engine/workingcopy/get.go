@@ -48,6 +48,7 @@ func (s *Store) NextRequest(maxKeys, maxBytes int) *Request {
 	clear(s.wants[len(rest):])
 	s.wants = rest
 	r.addParts()
+	r.addListings()
 	if len(r.sections) == 0 {
 		return nil
 	}
@@ -108,6 +109,9 @@ func (r *Request) fillSection(sec *holdfastv1.ValueSection) error {
 	if i >= len(r.sections) || sec.GetStateId() != r.sections[i].GetStateId() {
 		return fmt.Errorf("%w: a Values message has section %d of state %d, which was not asked for",
 			ErrMalformed, i, sec.GetStateId())
+	}
+	if r.sections[i].ListFrom != nil {
+		return r.store.byID[sec.GetStateId()].wantListed(sec.GetListed())
 	}
 	waiting := len(r.entries[i]) + len(r.parts[i]) - r.filled[i]
 	found, lengths, values := sec.GetFound(), sec.GetValueLengths(), sec.GetValues()

@@ -6,6 +6,7 @@
 package workingcopy
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -23,6 +24,7 @@ type Store struct {
 	startedEmpty bool
 	answers      int
 	evicted      *evictedKeys // nil without RememberEvicted
+	evictedValue bool         // an entry that may have a value was evicted
 	maxBytes     int
 	bytes        int
 	unflushed    int
@@ -30,6 +32,7 @@ type Store struct {
 	sealedGen    uint32 // changes up to this generation are sealed; 0 if no seal is unfinished
 	acked        uint64
 	wants        []Entry
+	lists        []Entry // entries whose tables want a page of keys
 	parts        []*Part // wanted parts of divided lists, maps and values
 	// `sent` holds, for each value that is sent in pieces, the number of bytes sent so far.
 	sent map[*line]int
@@ -139,10 +142,11 @@ func (s *Store) Evict() {
 	if !s.Full() {
 		return
 	}
-	if s.startedEmpty && s.evicted == nil && s.evictVacant() {
+	if (s.startedEmpty && s.evicted == nil || slices.ContainsFunc(s.tables, (*Table).hasListedKeys)) && s.evictVacant() {
 		return
 	}
 	s.evictions++
+	s.evictedValue = true
 	lines := 0
 	for _, t := range s.tables {
 		lines += t.lines.made

@@ -22,6 +22,7 @@ type Table struct {
 	blind bool
 	// `complete` is set by HasAllKeys.
 	complete bool
+	listing  listing
 }
 
 // `of` returns the index of a key group.
@@ -197,7 +198,7 @@ func (t *Table) add(x *index, group, hash uint32, key []byte) Entry {
 	case t.complete:
 		e.detail().known = true
 	case t.blind:
-	case !s.hasAllKeys() || s.evicted.mayHave(t.id, hash):
+	case (!s.hasAllKeys() || s.evicted.mayHave(t.id, hash)) && !t.hasListedKeys():
 		e.loading = true
 		s.wants = append(s.wants, e)
 	case t.rules != nil:

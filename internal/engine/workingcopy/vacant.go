@@ -52,5 +52,5 @@ func (s *Store) evictVacant() bool {
 	if s.Tight() {
 		s.startedEmpty = false // another pass over all lines would come too soon
 	}
-	return s.startedEmpty
+	return !s.Tight()
 }

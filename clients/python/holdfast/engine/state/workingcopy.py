@@ -197,7 +197,7 @@ class Table:
 
     __slots__ = (
         "name", "state_id", "kind", "keys", "entries", "current", "batch", "found", "dirty", "generation", "acknowledged", "seen",
-        "seen_bytes", "undo", "copy", "sizes",
+        "seen_bytes", "undo", "copy", "sizes", "complete",
     )
 
     def __init__(self, name: str, state_id: int, kind: Any, keys: Keys, copy: WorkingCopy) -> None:
@@ -210,6 +210,7 @@ class Table:
         self.dirty: list[Entry] = []
         self.generation, self.acknowledged = 1, 0
         self.seen, self.seen_bytes = 1, 0
+        self.complete = False  # it has every key that the node stores
         self.sizes: dict[Any, int] = {}  # upper bounds on the sizes of size-limited lists and maps, by key
         self.undo: Undo | None = None  # records changes inside values, if a record may be undone
 
@@ -466,6 +467,7 @@ class WorkingCopy:
         self.tables: list[Table] = []
         self.before_take: list[Callable[[], None]] = []  # each writes its held-back changes into its table
         self.from_empty = False  # the state began empty, nothing was evicted, and the node has returned no value
+        self.has_evicted = False
         self._asked = 0  # keys
         self._evict_at = max_bytes
         self._clock = int(time.time() * 1000) - _monotonic_ms()
@@ -533,7 +535,7 @@ class WorkingCopy:
             for group, keys in self._by_group(list(wanted), same):
                 lengths, data = table.keys.pack(keys if group is None else [key for _, key in keys])
                 check_size("a key", lengths, limits.key_bytes, table)
-                if absent:
+                if absent or table.complete:
                     table.load(keys, [None] * len(keys), 0)
                     continue
                 self._asked += len(keys)
@@ -558,8 +560,9 @@ class WorkingCopy:
         """
         if self._bytes() <= self._evict_at:
             return
-        self.from_empty = False
+        self.from_empty, self.has_evicted = False, True
         for table in self.tables:
+            table.complete = False
             table.sizes.clear()
         for share in (2, 1):  # first the older half of each table, then the rest if necessary
             for table in self.tables:
@@ -570,6 +573,10 @@ class WorkingCopy:
                 break
         # so that entries that cannot be evicted are not scanned each time
         self._evict_at = max(self.max_bytes, self._bytes() * 5 // 4)
+
+    def has_room(self, size: int) -> bool:
+        """Reports whether a quarter of the working copy stays free if so many bytes are added."""
+        return self._bytes() + size <= self.max_bytes * 3 // 4
 
     def _bytes(self) -> int:
         return sum(table.bytes(len(table.entries)) for table in self.tables)
