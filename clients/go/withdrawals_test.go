@@ -195,13 +195,16 @@ func TestU4_AWithdrawnRowLeavesTheTableOfAJoin(t *testing.T) {
 		}
 		return fmt.Sprint(order, " ", *row), nil
 	})))
-	in.SendAt(100, "a", "b")
-	in.SendAt(1100, "b")
+	in.SendAt(-900, "final")
+	test.Watermark(0)
+	in.SendAt(100, "a", "b", "final", "provisional")
+	in.SendAt(1100, "b", "final", "provisional", "newer")
 	test.Quiet(5000)
 	test.Restart()
-	in.SendAt(200, "a", "b")
-	orders.SendAt(6000, "a", "b")
-	out.Expect("a none", "b 1000")
+	in.SendAt(200, "a", "b", "final", "newer")
+	in.SendAt(1200, "final", "provisional")
+	orders.SendAt(6000, "a", "b", "final", "provisional", "newer")
+	out.Expect("a none", "b 1000", "final -1000", "provisional 0", "newer 1000")
 }
 
 func TestU5_ALatePartnerWithdrawsUnmatched(t *testing.T) {

@@ -60,6 +60,8 @@ type Operator struct {
 	Stamps bool
 	// EndsInUpserts is set if every path from the operator leads to an upsert sink, through operators that take withdrawals.
 	EndsInUpserts bool
+	// ReachesUpserts is set if some results of the operator become rows of an upsert sink without being aggregated again.
+	ReachesUpserts bool
 	// Revocable is for how many ms after a result was emitted all consumers can still take it back.
 	Revocable int64
 }
@@ -147,6 +149,7 @@ func Route(operators []*Operator) {
 			in.Stamped = in.Provisional && (o.TakesWithdrawals() || o.Role == Defined || o.PassesOn(in) && o.Stamps)
 			from.Stamps = from.Stamps || in.Stamped
 			from.EndsInUpserts = from.EndsInUpserts && o.EndsInUpserts
+			from.ReachesUpserts = from.ReachesUpserts || o.Role == Upserting || o.ReachesUpserts && (o.Role == Holding || o.PassesOn(in))
 			from.Revocable = min(from.Revocable, o.inputRevocable())
 		}
 	}
@@ -191,6 +194,16 @@ func (o *Operator) TakesWithdrawals() bool {
 // HasProvisionalInput reports whether provisional values can reach the operator.
 func (o *Operator) HasProvisionalInput() bool {
 	return slices.ContainsFunc(o.Inputs, func(in Input) bool { return in.Provisional })
+}
+
+// GetsResultsInOrder reports whether the operators whose provisional results reach this one emit each key's results in the order of
+// time. An interval join does not, because its pairs wait for nothing.
+func (o *Operator) GetsResultsInOrder() bool {
+	return !slices.ContainsFunc(o.Inputs, func(in Input) bool {
+		from := in.From
+		passes := from.Role == Stateless || from.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN)
+		return in.Provisional && !in.Table && (from.is(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN) || passes && !from.GetsResultsInOrder())
+	})
 }
 
 // SeesEachVersion reports whether the operator takes each version of a provisional result for a new value.

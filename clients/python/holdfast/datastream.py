@@ -19,9 +19,10 @@ from .engine.chain.builtin import Builtin
 from .engine.chain.calls import ASYNC_CAPACITY, columns, each
 from .engine.chain.elsewhere import leave
 from .engine.chain.graph import KEYED, Graph, Input, Node, check_parallelism, follows_state, source_nodes
+from .engine.chain.lanes import lane_after, lane_as_sent
 from .engine.chain.nodeoperators import BuiltInCall, add_built_in
 from .engine.chain.operators import Operator
-from .engine.chain.resultflow import is_provisional, needs_hold, plan
+from .engine.chain.resultflow import comes_in_order, is_provisional, needs_hold, plan
 from .engine.chain.shortcuts import shortcuts_of
 from .engine.chain.stages import Stage
 from .engine.chain.streamtypes import as_dataclass, check_field, result_of, result_of_join, table_row
@@ -220,7 +221,7 @@ class DataStream:
         inputs = self._inputs if function.in_order else [
             replace(
                 given, partitioning=job.PARTITIONING_HASH, partitioner=None, key_type="bytes", key_class=bytes, by_origin=True,
-                crossing=crossing or given.crossing,
+                in_lanes=function.in_lanes, crossing=crossing or given.crossing,
             )
             for given in self._without_keys()
         ]
@@ -723,6 +724,9 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
             if stage.routed:
                 stage.run_many = task.function_times.marked(shortcuts.runner(given.argument), node.uid)
         stage.call = each(kind, operator, opened, node.connect(task, stage), node.sides(task, stage), given.argument, shares)
+        if given.in_lanes and given.stamped:
+            lane = lane_as_sent(task) if node.uid == task.uid else lane_after(task, behind)
+            stage.call = opened.with_lanes(stage.call, lane, all(map(comes_in_order, node.inputs)))
         stage.whole = kind == "KeyedBatchProcess"
         if behind is None:
             return stage.collect

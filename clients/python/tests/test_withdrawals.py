@@ -163,13 +163,16 @@ def test_a_withdrawn_row_leaves_the_table_of_a_join():
         return orders.key_by(str).join_table(table, lambda order, start: (order, start), how="left")
 
     test = StreamTest(build)
-    test.send("a", "b", at=100, to="words")
-    test.send("b", at=1100, to="words")
+    test.send("final", at=100, to="words")
+    test.watermark(1000)
+    test.send("a", "b", "final", "provisional", at=1100, to="words")
+    test.send("b", "final", "provisional", "newer", at=2100, to="words")
     pause(test, 5000)
     test.restart()
-    test.send("a", "b", at=200, to="words")
-    test.send("a", "b", at=6000, to="orders")
-    assert test.output() == [("a", None), ("b", 1000)]
+    test.send("a", "b", "final", "newer", at=1200, to="words")
+    test.send("final", "provisional", at=2200, to="words")
+    test.send("a", "b", "final", "provisional", "newer", at=6000, to="orders")
+    assert test.output() == [("a", None), ("b", 2000), ("final", 0), ("provisional", 1000), ("newer", 2000)]
 
 
 def test_a_late_partner_withdraws_unmatched():

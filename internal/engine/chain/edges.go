@@ -207,13 +207,16 @@ func (o *Output[T]) send(b *Builder, c consumer[T], e *holdfastv1.EdgeId, direct
 	here, out := b.Place(c.to.UID), b.Runtime.EdgeOutput(e)
 	key, room := []byte{}, []byte{}
 	stamped, byOrigin := c.to.needsStamps(c.input), c.by != nil && c.by.ByOrigin
-	b.Task.withdrawals.add(o.Node, route{to: c.to, input: c.input, edge: out, byOrigin: byOrigin})
+	inLanes := byOrigin && stamped && c.by.InLanes
+	b.Task.withdrawals.add(o.Node, route{to: c.to, input: c.input, edge: out, byOrigin: byOrigin && !inLanes})
 	send := func(v T, more *Combined) error {
 		here.Enter()
 		var k []byte
 		subtask := int32(slot.ToSubtask)
 		if byOrigin {
-			k, subtask = b.Task.originKey(e)
+			if k = b.Task.HoldKey(inLanes); len(k) == 0 {
+				subtask = int32(b.Runtime.SubtaskIndex() % int(e.GetParallelism()))
+			}
 		} else if c.by != nil {
 			key = c.by.Encode(key[:0], v)
 			if c.portable != nil {

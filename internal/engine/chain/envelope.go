@@ -46,7 +46,7 @@ func (t *Task) Label() *slot.Label {
 	switch label := t.envelope.label; {
 	case label == nil && t.Firing == nil:
 		return t.Run.Label(t.Record)
-	case label == slot.Plain:
+	case label == nil, label.Stamp == nil && !label.Revision:
 		return nil
 	default:
 		return label

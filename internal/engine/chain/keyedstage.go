@@ -203,10 +203,14 @@ func (k *keyedStage[IN]) direct(v IN) error {
 	if err != nil {
 		return err
 	}
+	missing := false
 	for _, e := range entries {
-		if !e.Loading() {
-			continue
+		if e.Loading() {
+			e.NoteMiss()
+			missing = true
 		}
+	}
+	if missing {
 		if err := k.op.Runtime.Fetch(); err != nil {
 			return err
 		}

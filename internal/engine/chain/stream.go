@@ -50,8 +50,9 @@ type Keying[T any] struct {
 	Encode       func(dst []byte, v T) []byte
 	Partitioning holdfastv1.Partitioning
 	KeyType      string
-	// ByOrigin is set instead of Encode if provisional values are partitioned by origin, and all other values by sender.
-	ByOrigin bool
+	// ByOrigin is set instead of Encode if provisional values are partitioned by origin, and all other values by sender. With
+	// InLanes, the results of windows and joins are partitioned by their lanes instead.
+	ByOrigin, InLanes bool
 	// OnlyForJoins is set if a key may be NullKey.
 	OnlyForJoins bool
 	// WithKey is set if only the sender can compute keys. The function attaches the sender's key to a received value.

@@ -8,7 +8,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/stamp"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Withdrawal retracts all results of an origin up to a version (rule U2). A withdrawal runs no user code, and follows every path
@@ -65,7 +64,7 @@ func (r *withdrawalRoutes) follow(to route, w Withdrawal) error {
 	if to.edge != nil {
 		var key []byte
 		if to.byOrigin {
-			key = OriginKey(&w.Stamp)
+			key = w.Origin[:1]
 		}
 		return to.edge.PutRow(key, nil, w.Time, slot.ToSubtask, slot.Origin{Label: &slot.Label{Stamp: &w.Stamp}})
 	}
@@ -143,19 +142,6 @@ func unstamping[T any](t *Task, emit func(T) error) func(T) error {
 		}
 		return t.Send(EnvelopeOf(t.Timestamp(), label.Unstamped()), func() error { return emit(v) })
 	}
-}
-
-// OriginKey returns the key under which an operator with Keying.ByOrigin keeps a value. It uses only a few distinct keys, to keep
-// the number of fetches low.
-func OriginKey(s *stamp.Stamp) []byte { return s.Origin[:1] }
-
-// originKey returns the key and the target subtask for the current value on an edge with Keying.ByOrigin. Final values are routed
-// so that they stay in order.
-func (t *Task) originKey(e *holdfastv1.EdgeId) (key []byte, subtask int32) {
-	if s := t.Label().GetStamp(); s != nil {
-		return OriginKey(s), slot.ToSubtask
-	}
-	return []byte{}, int32(t.Runtime.SubtaskIndex() % int(e.GetParallelism()))
 }
 
 // upsertStamps tells an upsert sink which rows are provisional, and which are withdrawn (rule U4).

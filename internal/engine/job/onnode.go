@@ -3,7 +3,10 @@ package job
 import (
 	"cmp"
 	"context"
+	"crypto/sha256"
+	"encoding/hex"
 	"errors"
+	"fmt"
 	"log/slog"
 	"sync/atomic"
 
@@ -63,6 +66,16 @@ type NodeOptions struct {
 	Logger             *slog.Logger
 	// Memory is the node's memory budget.
 	Memory *budget.Budget
+}
+
+// instanceID returns the id of a program's slot, or "" outside a node. The id is the same on every node that the program connects to,
+// so the leader sees that the slot has left a silent host, and does not wait for the session timeout.
+func (o *NodeOptions) instanceID(jobID string, index int) string {
+	if o == nil {
+		return ""
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d", o.ProcessID, jobID, index))
+	return hex.EncodeToString(sum[:16])
 }
 
 // OnNode returns the environment in which a node runs the job of a program in the simple mode. It uses no variable, file or signal

@@ -58,7 +58,9 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 	results := make([]error, slots)
 	for i := range slots {
 		wg.Go(func() {
-			ended, err := slot.New(cfg).Run(ctx)
+			first := cfg
+			first.InstanceID = e.onNode.instanceID(r.jobID, i)
+			ended, err := slot.New(first).Run(ctx)
 			for errors.Is(err, slot.ErrStuck) {
 				e.Log.Error("user code does not return, so a new slot replaces its slot")
 				ended, err = slot.New(cfg).Run(ctx)

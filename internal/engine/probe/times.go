@@ -9,6 +9,8 @@ const (
 	// sampleEvery is the interval between two samples of the running operator. It is a prime number of milliseconds, so that
 	// sampling does not fall into step with timers in user code.
 	sampleEvery = 23 * time.Millisecond
+	// idleSampleEvery is the interval once no sample has found a running operator for a rateWindow.
+	idleSampleEvery = 499 * time.Millisecond
 	// rateWindow is the minimum period over which a function's share of the time is computed.
 	rateWindow = 2 * time.Second
 )
@@ -64,12 +66,20 @@ func (a *Attempt) StopSampling() {
 
 // `sample` takes samples for as long as any attempt is registered. Each sample represents the time since the previous one.
 func sample() {
-	for last, running := time.Now(), true; running; {
-		time.Sleep(sampleEvery)
+	busyAt := time.Now()
+	for last, running := busyAt, true; running; {
+		pause := sampleEvery
+		if last.Sub(busyAt) > rateWindow {
+			pause = idleSampleEvery
+		}
+		time.Sleep(pause)
 		now := time.Now()
 		sampler.Lock()
 		for a, current := range sampler.attempts {
-			a.charge(current(), now.Sub(last))
+			if uid := current(); uid != "" {
+				a.charge(uid, now.Sub(last))
+				busyAt = now
+			}
 		}
 		running = len(sampler.attempts) > 0
 		sampler.running, last = running, now

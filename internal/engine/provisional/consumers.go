@@ -25,11 +25,11 @@ const (
 
 func (c consumer) isOperator() bool { return c == function || c == countWindow }
 
-// addHold adds the operator h. Without keys, values go to its subtasks by their origins.
+// addHold adds the operator h. Without keys, values go to its subtasks by their lanes, or before a sink that appends by their origins.
 func addHold[T any](s *chain.Stream[T], by *chain.Keying[T], uid string, longestWait time.Duration, h *Hold[T]) *chain.Stream[T] {
 	h.inOrder = by != nil
 	if by == nil {
-		by = &chain.Keying[T]{Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH, KeyType: "bytes", ByOrigin: true}
+		by = &chain.Keying[T]{Partitioning: holdfastv1.Partitioning_PARTITIONING_HASH, KeyType: "bytes", ByOrigin: true, InLanes: h.consumer != appendingSink}
 	}
 	out := chain.Operate(&chain.KeyedStream[[]byte, T]{Base: s, By: by}, uid, "Final", h, func(h *Hold[T], emit chain.Emitter[T], here chain.Place) chain.Handler[T] {
 		h.emit, h.here = emit, here

@@ -25,9 +25,9 @@ const (
 type Hold[T any] struct {
 	consumer consumer
 	// inOrder is set if the operator has the keys of its consumer, and keeps each key's values in the order of time. Otherwise it stores
-	// values by their origins.
-	inOrder  bool
-	newCodec func(*chain.Operator) (statecodec.Codec[T], error)
+	// values by their lanes or origins. ordersLanes is set if it keeps each lane's values in the order of time.
+	inOrder, ordersLanes bool
+	newCodec             func(*chain.Operator) (statecodec.Codec[T], error)
 	// unmark removes the revision mark from a value whose earlier versions the consumer has not seen. It may be nil.
 	unmark func(*T)
 
@@ -41,6 +41,7 @@ type Hold[T any] struct {
 // Open declares the state.
 func (h *Hold[T]) Open(op *chain.Operator) (err error) {
 	h.op = op
+	h.ordersLanes = !h.inOrder && h.consumer != appendingSink && op.Node.Flow.GetsResultsInOrder()
 	UseDataTime(op)
 	if h.codec, err = h.newCodec(op); err != nil {
 		return err
@@ -53,6 +54,8 @@ func (h *Hold[T]) take(v T) error {
 	switch s := h.op.Task.Label().GetStamp(); {
 	case s == nil && h.inOrder:
 		return h.takeFinal(v)
+	case s == nil && h.ordersLanes && h.inputs.Expected():
+		return h.takeFinalInLane(v)
 	case s == nil:
 		return h.emit(v)
 	case h.isRequested(s):
@@ -60,13 +63,41 @@ func (h *Hold[T]) take(v T) error {
 	case h.inOrder:
 		return h.takeProvisional(v)
 	default:
-		defer func() { h.op.Current = nil }()
-		h.here.Enter()
-		if err := h.op.Use(chain.OriginKey(s)); err != nil {
-			return err
-		}
-		return h.takeProvisional(v)
+		return h.underKey(h.key(), v, h.takeProvisional)
 	}
+}
+
+// key returns the lane or the origin of the current value.
+func (h *Hold[T]) key() []byte {
+	t := h.op.Task
+	if h.op.UID == h.op.Runtime.OperatorUID() {
+		return t.Run.Key(t.Record)
+	}
+	if own := t.Envelope().OwnLabel(); t.Label().GetStamp() == nil && (own == nil || own.Lane == nil) {
+		return nil // it need not be a result at all
+	}
+	return t.HoldKey(h.consumer != appendingSink)
+}
+
+func (h *Hold[T]) underKey(key []byte, v T, take func(T) error) error {
+	defer func() { h.op.Current = nil }()
+	h.here.Enter()
+	if err := h.op.Use(key); err != nil {
+		return err
+	}
+	return take(v)
+}
+
+// takeFinalInLane is like takeFinal, but reads no state while nothing is held.
+func (h *Hold[T]) takeFinalInLane(v T) error {
+	empty, err := h.inputs.index.isEmpty()
+	switch {
+	case err != nil:
+		return err
+	case empty || len(h.key()) == 0:
+		return h.emit(v)
+	}
+	return h.underKey(h.key(), v, h.takeFinal)
 }
 
 // isRequested reports whether a provisional value passes at once, because the program has asked for early results or lateness. In strict
@@ -144,7 +175,7 @@ func (h *Hold[T]) store(a *Admission, flags byte, v T) error {
 	if kept {
 		return h.beginWait(at)
 	}
-	if h.inOrder {
+	if h.inOrder || h.ordersLanes {
 		if err := h.endWaitsBefore(at); err != nil {
 			return err
 		}
@@ -197,7 +228,7 @@ func (h *Hold[T]) onTimer(f chain.Firing) error {
 	if err := h.release(final); err != nil || timer.Kind != waitTimer {
 		return err
 	}
-	if h.inOrder {
+	if h.inOrder || h.ordersLanes {
 		if err := h.endWaitsBefore(timer.Subject); err != nil {
 			return err
 		}

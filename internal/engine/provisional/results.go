@@ -105,7 +105,15 @@ func (r *Results) Emit(result *Result, emit func() error) error {
 
 // EmitFinal is a quicker Emit for a first result for which MayChange is false.
 func (r *Results) EmitFinal(at int64, emit func() error) error {
-	return r.op.Task.Send(chain.EnvelopeOf(at, slot.Plain), emit)
+	return r.op.Task.Send(chain.EnvelopeOf(at, r.inLane(slot.Plain)), emit)
+}
+
+// inLane adds the lane of the current key to a label, if a hold may need it.
+func (r *Results) inLane(label *slot.Label) *slot.Label {
+	if !r.stamps {
+		return label
+	}
+	return r.op.InLane(label)
 }
 
 // EmitUnit is like Emit for a result that may fail by itself. See [chain.Operator.RunUnit] for `describe`.
@@ -126,7 +134,7 @@ func (r *Results) send(result *Result, emit func() error) error {
 			return err
 		}
 	}
-	return r.op.Task.Send(chain.EnvelopeOf(result.Time, label), emit)
+	return r.op.Task.Send(chain.EnvelopeOf(result.Time, r.inLane(label)), emit)
 }
 
 func (r *Results) labelOf(result *Result) *slot.Label {

@@ -2,6 +2,7 @@ package slot
 
 import (
 	"math"
+	"slices"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -61,4 +62,17 @@ func (rt *Runtime) EndedBefore(operatorUID string, time int64) bool {
 		}
 	}
 	return false
+}
+
+// noteOldest tracks the lowest timestamp of the records in [i, to), if an earlier run has closed windows of the source's own chain. The
+// host does not see these records, and could not tell that they open such a window again.
+func (s *sourceTimes) noteOldest(i, to int) {
+	if !slices.ContainsFunc(s.a.assign.GetClosedWindows(), func(c *holdfastv1.ClosedWindows) bool { return c.EndedThroughMs != nil }) {
+		return
+	}
+	for ; i < to; i++ {
+		if at := s.a.records.time(i); at != noTime && (s.oldest == nil || at < *s.oldest) {
+			s.oldest = new(at)
+		}
+	}
 }

@@ -27,6 +27,8 @@ type Label struct {
 	Stamp *stamp.Stamp
 	// Revision is set if this result may replace an earlier result that was already emitted.
 	Revision bool
+	// Lane is the key under which final() keeps the value, or nil. It does not travel to other subtasks.
+	Lane []byte
 }
 
 // Revised is the label of a revision that cannot be withdrawn.

@@ -7,6 +7,7 @@
 package slot
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -32,6 +33,8 @@ type Config struct {
 	ProcessID    string
 	ClientName   string
 	Version      string
+	// InstanceID names the slot. If it is empty, the slot gets a random one.
+	InstanceID string
 	// TaskSlots is the number of slots in the process. If it is 0, the process has as many as the job needs.
 	TaskSlots uint32
 	// Release is set for a program that attaches to another program's job.
@@ -145,11 +148,11 @@ type failedAttempt struct {
 	message *holdfastv1.Failed
 }
 
-// New makes a slot with a random instance id.
+// New makes a slot.
 func New(cfg Config) *Slot {
 	cfg = cfg.WithDefaults()
 	s := &Slot{cfg: cfg, inbox: newInbox(), limits: defaultLimits(), drainWithin: 3 * time.Second, reportsFor: reportsFor}
-	id := RandomID()
+	id := cmp.Or(cfg.InstanceID, RandomID())
 	s.log = cfg.Logger.With("slot", id[:8])
 	s.session = newSession(cfg, id, s.inbox, s.log)
 	return s

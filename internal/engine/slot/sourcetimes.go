@@ -12,6 +12,9 @@ import (
 // timesEvery is how often a source reports its timestamps.
 const timesEvery = 100 * time.Millisecond
 
+// A source that has had nothing to report for calmAfter looks at the ends of its splits only once per calmEvery.
+const calmAfter, calmEvery = 5 * time.Second, time.Second
+
 // In a backlog, timesEvery covers so many records that windows and joins would keep far more than they need. A source that has processed
 // backlogRecords therefore also reports after each timesAfter records, but at most once per timesApart.
 const backlogRecords, timesAfter, timesApart = 100_000, 2048, 10 * time.Millisecond
@@ -21,6 +24,8 @@ type sourceTimes struct {
 	a      *attempt
 	splits []splitTime
 	toldAt time.Time
+	// sentAt is when a report last had news.
+	sentAt time.Time
 	// toldRecords is the number of records that were processed at the time toldAt.
 	toldRecords uint64
 	// `last` is set once every record is processed. `starved` is set while the source has no record ready.
@@ -46,6 +51,8 @@ type sourceTimes struct {
 	// sink of the same job.
 	ahead timesAhead
 	lead  lead
+	// `oldest` is the lowest timestamp processed, and toldOldest the one that the host has. Both are nil unless an earlier run has ended.
+	oldest, toldOldest *int64
 }
 
 // tableSilence applies to a table source that does not know where it ends. After delivering no records for this long, the table
@@ -158,11 +165,15 @@ func (s *sourceTimes) tell(atOnce bool) {
 		sp.told, sp.sent = true, sp.splitProgress
 		m.Splits = append(m.Splits, t)
 	}
+	if s.oldest != s.toldOldest {
+		m.MinTimestampMs, s.toldOldest = s.oldest, s.oldest
+	}
 	if s.interval() == timesApart && s.a.published.pace.near() {
 		s.lead.told(s.slowestSplit(), s.a.processed)
 	}
 	s.toldAt, s.toldRecords = time.Now(), s.a.processed
-	if len(m.GetSplits()) > 0 || s.last || s.timeless && !s.a.time.ended() || m.TimeAtEndMs != nil || m.SplitsAdded {
+	if len(m.GetSplits()) > 0 || s.last || s.timeless && !s.a.time.ended() || m.TimeAtEndMs != nil || m.SplitsAdded || m.MinTimestampMs != nil {
+		s.sentAt = s.toldAt
 		s.a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
 }
@@ -213,13 +224,16 @@ func (s *sourceTimes) due() (time.Time, bool) {
 	if until, waits := s.lead.waits(s.a.processed); waits {
 		return until, true
 	}
-	if s.watched || len(s.ahead) > 0 {
+	if len(s.ahead) > 0 || s.watched && s.toldAt.Sub(s.sentAt) < calmAfter {
 		return s.toldAt.Add(timesEvery), true
 	}
 	for i := range s.splits {
 		if sp := &s.splits[i]; !sp.told || !sp.atEnd || sp.splitProgress != sp.sent {
 			return s.toldAt.Add(timesEvery), true
 		}
+	}
+	if s.watched {
+		return s.toldAt.Add(calmEvery), true
 	}
 	return time.Time{}, len(s.splits) < len(s.a.read.splits)
 }
@@ -229,7 +243,7 @@ func (t *timing) resume() {
 	for i := range t.source.splits {
 		t.source.splits[i].told = false
 	}
-	t.source.paused = false
+	t.source.paused, t.source.toldOldest = false, nil
 	t.passWatermark()
 	t.source.tell(true)
 }

@@ -258,3 +258,6 @@ func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
 func (rt *Runtime) NewTimer(group uint32, time int64, key []byte, name string) workingcopy.Timer {
 	return rt.a.store.NewTimer(group, time, key, name)
 }
+
+// HasLanes reports whether the holds of all subtasks take results by their lanes. Those that an older node runs do not.
+func (rt *Runtime) HasLanes() bool { return rt.a.assign.GetLanes() || rt.a.slot.cfg.Embedder == nil }

@@ -19,6 +19,7 @@ func (s *sourceTimes) note(i, to int) {
 	}
 	if i < to {
 		s.noticeSeconds(i, now)
+		s.noteOldest(i, to)
 	}
 	for ; i < to; i++ {
 		at, split := r.time(i), &s.splits[r.batch.Split(r.from+i)]

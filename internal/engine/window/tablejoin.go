@@ -22,8 +22,7 @@ func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge fu
 
 // tableJoin joins each value with the newest row for the value's key. In each attempt, values wait until the table is read.
 //
-// The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional row
-// stays among the provisional inputs until another row replaces it, because the table does not hold back data time.
+// The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through.
 type tableJoin[K, L, ROW, R, OUT any] struct {
 	join    Pairing[L, R, OUT]
 	value   func(ROW) *R
@@ -33,6 +32,7 @@ type tableJoin[K, L, ROW, R, OUT any] struct {
 	waiting *timeline[L]
 	row     *state.Map[bool, R]
 	inputs  *provisional.Inputs
+	rows    tableRows[R]
 	misses  misses
 	// `unique` is set while each key is expected to have one row, as in a table from files.
 	unique bool
@@ -53,10 +53,11 @@ func (j *tableJoin[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
 	if j.waiting, err = timelineOf[L](op, LeftState); err != nil {
 		return err
 	}
-	if j.row, err = state.NewMap[bool](op, state.Spec[R]{Name: RightState}); err != nil { // a map with one entry, because a row may be of any type
+	if j.row, err = state.NewMap[bool](op, state.Spec[R]{Name: RightState}); err != nil { // a map, because a row may be of any type
 		return err
 	}
 	j.inputs, err = provisional.OpenInputs(op)
+	j.rows = tableRows[R]{op, j.row, j.inputs}
 	return err
 }
 
@@ -73,6 +74,9 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 	row, err := j.rowForValue()
 	if err != nil || row == nil && !j.join.LeftOuter {
 		return err
+	}
+	if t := j.op.Task; j.op.Node.Flow.Stamps {
+		return t.Send(chain.EnvelopeOf(t.Timestamp(), j.op.InLane(t.Label())), func() error { return j.join.put(j.op, v, row, out) })
 	}
 	return j.join.put(j.op, v, row, out) // the record has only this pair, so it fails as a record
 }
@@ -105,17 +109,12 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT])
 	if j.op.HasNullKey() {
 		return nil
 	}
-	if j.inputs.Exist() {
-		if outdated, err := j.replaceOrigin(); outdated || err != nil {
-			return err
-		}
-	}
 	v, err := merged(j.value(r), j.merge, j.newestRow)
 	switch {
 	case err != nil:
 		return err
 	case v == nil:
-		return j.row.Remove(true)
+		return j.rows.put(nil)
 	}
 	j.misses.checkRow(j.op)
 	if j.unique && j.op.Time.WaitsForTable {
@@ -123,12 +122,12 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[OUT])
 			return err
 		}
 	}
-	return j.row.Put(true, *v)
+	return j.rows.put(v)
 }
 
 // noticeRepeatedKey warns the user if the current key has a row already. A batch query would have joined both rows.
 func (j *tableJoin[K, L, ROW, R, OUT]) noticeRepeatedKey() error {
-	repeated, err := j.row.Contains(true)
+	repeated, err := j.row.Contains(newestRow)
 	if repeated {
 		j.unique = false
 		j.op.Runtime.Notice(j.op.UID, "repeated-key", fmt.Sprintf("the table's files have several rows with the key %s. Unlike a join in SQL, a table "+
@@ -146,27 +145,6 @@ func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	return row, err
 }
 
-// replaceOrigin records the origin of the current row in place of the previous row's origin, so that a withdrawal of that origin
-// deletes the row. The result `outdated` is true if a newer version of the row has already arrived.
-func (j *tableJoin[K, L, ROW, R, OUT]) replaceOrigin() (outdated bool, err error) {
-	s := j.op.Task.Label().GetStamp()
-	former, err := j.inputs.Between(chain.EndOfTime, chain.EndOfTime)
-	if err != nil {
-		return false, err
-	}
-	if s != nil && len(former) > 0 && former[0].Origin == s.Origin && former[0].Version > s.Version {
-		return true, nil
-	}
-	if err := j.inputs.Forget(former); err != nil {
-		return false, err
-	}
-	a, err := j.inputs.Admit(chain.EndOfTime)
-	if err == nil && a.Provisional {
-		_, err = j.inputs.Keep(&a, []byte{rightSide})
-	}
-	return false, err
-}
-
 // `merged` returns a key's row after an update. `update` is nil for a deletion. The former row is read only if it is needed.
 func merged[R any](update *R, merge func(former, update R) (R, error), read func() (*R, error)) (*R, error) {
 	if update == nil || merge == nil {
@@ -182,7 +160,7 @@ func merged[R any](update *R, merge func(former, update R) (R, error), read func
 
 // newestRow returns the newest row of the current key, or nil. The pointer is valid until the next call.
 func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
-	row, found, err := j.row.Get(true)
+	row, found, err := j.row.Get(newestRow)
 	if err != nil || !found {
 		return nil, err
 	}
@@ -190,7 +168,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
 	return &j.found, nil
 }
 
-// OnTimer deletes a withdrawn row, or joins the values that have waited once the table is read.
+// OnTimer takes a withdrawn row back, or joins the values that have waited once the table is read.
 func (j *tableJoin[K, L, ROW, R, OUT]) OnTimer(timer provisional.Timer, _ K, out *chain.Collector[OUT]) error {
 	if !timer.IsForInputs() {
 		return j.releaseAll(out)
@@ -199,10 +177,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) OnTimer(timer provisional.Timer, _ K, out
 	if err != nil || len(withdrawn) == 0 || withdrawn[0].Data[0] != rightSide {
 		return err
 	}
-	if err := j.inputs.Forget(withdrawn); err != nil {
-		return err
-	}
-	return j.row.Remove(true)
+	return j.rows.withdraw(withdrawn)
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) releaseAll(out *chain.Collector[OUT]) error {
@@ -251,5 +226,5 @@ func (j *tableJoin[K, L, ROW, R, OUT]) release(v L, envelope chain.Envelope, out
 	if err != nil || row == nil && !j.join.LeftOuter {
 		return err
 	}
-	return j.op.Task.Send(envelope, func() error { return j.join.emit(j.op, v, row, nil, out) })
+	return j.op.Task.Send(envelope.InLaneOf(j.op), func() error { return j.join.emit(j.op, v, row, nil, out) })
 }

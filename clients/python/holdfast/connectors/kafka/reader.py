@@ -25,6 +25,7 @@ from .ends import Ends
 from .outage import UNKNOWN, connect
 
 LOOK_EVERY = 0.1  # s
+CALM_AFTER, CALM_POLL = 5.0, 0.5  # after so many seconds without records, a poll waits this long for one
 WATCH_EVERY = 3.0  # seconds between checks that the topics are the same and Kafka is back
 CONFIRM_WITHIN = 1.0  # seconds that a checkpoint waits for the ids of the topics
 BATCH_BYTES = 16 << 20  # the approximate size limit of one poll
@@ -46,7 +47,7 @@ class Reader:
         self._bounded = client.source.bounded is not None
         self._pending: list[job.Position] | None = None
         self._looked, self._moved = 0.0, True  # whether records arrived since the ends were last checked
-        self._watched = time.monotonic()
+        self._watched = self._read_at = time.monotonic()
         self._answers: Futures = {}
         self._passed: dict[Split, int] = {}  # reported offsets before which everything was read
         self._most = 64  # a small limit until the record size is known
@@ -103,13 +104,17 @@ class Reader:
         if self._bounded and not self._open:
             batch.last = True
             return batch
+        if not self.splits:
+            self._client.stopped.wait(CALM_POLL)
+            return batch
         records = self._consumer.consume(min(most, self._most), 0)
         if not records:
-            record = self._consumer.poll(0.1)
+            record = self._consumer.poll(LOOK_EVERY if time.monotonic() - self._read_at < CALM_AFTER else CALM_POLL)
             records = [] if record is None else [record, *self._consumer.consume(min(most, self._most) - 1, 0)]  # of one fetch
         elif sample := records[::64]:
             self._most = max(BATCH_BYTES * len(sample) // (sum(map(len, sample)) + 1), 1)
-        self._moved = self._moved or bool(records)
+        if records:
+            self._moved, self._read_at = True, time.monotonic()
         self.serve()
         self.watch()
         if any(map(Message.error, records)):

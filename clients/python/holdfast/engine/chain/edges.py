@@ -19,6 +19,7 @@ from holdfast.engine.transport.session import Inbox
 from holdfast.engine.transport.sinks import BATCH_BYTES, RECORD_BYTES, Output, Published
 from holdfast.errors import USER_CODE, TooLargeError, blame
 
+from .lanes import Lane
 from .operators import Operator
 from .stages import Each, Stage
 from .task import Task
@@ -171,7 +172,7 @@ class EdgeStage(Stage):
     known at the end of the collecting step.
     """
 
-    keyed_by_origin = False
+    has_own_keys = keyed_by_origin = False
 
     def __init__(
         self, task: Task, edge: pb.EdgeId, codec: Crossing, selector: Each | None, partitioner: Callable[[Any, int], int] | None,
@@ -180,7 +181,7 @@ class EdgeStage(Stage):
         super().__init__(Operator(edge.operator_uid, False, task), selector, None)
         self.grouped, self.certain = False, True
         self._edge, self._codec, self._partitioner = edge, codec, partitioner
-        keys = self.operator.keys if selector is not None or self.keyed_by_origin else None
+        keys = self.operator.keys if selector is not None or self.has_own_keys else None
         self.output = EdgeOutput(edge, codec, keys, task.origins, stamped)
         task.outputs.append(self.output)
         if stamped:
@@ -363,11 +364,11 @@ class EdgeStage(Stage):
 
 
 class OriginStage(EdgeStage):
-    """The stage at which values leave for `final()`. Provisional values are partitioned by their origin, and the other values
-    keep their order.
+    """The stage at which values leave for a hold without a key function. Provisional values are partitioned by their origin, and
+    the other values keep their order.
     """
 
-    keyed_by_origin = True
+    has_own_keys = keyed_by_origin = True
 
     def _route(self, label: Label | None) -> tuple[bytes, int]:
         if label is not None and label.stamp is not None:
@@ -387,6 +388,16 @@ class OriginStage(EdgeStage):
             raise
         key, target = self._route(self.task.current_label())
         self.output.add_one(held, key, target, RECORD_BYTES + sum(_sizes([held])), self.task.came())
+
+
+class LaneStage(OriginStage):
+    """Like OriginStage, but all values are partitioned by their lanes, and withdrawals go to every subtask."""
+
+    keyed_by_origin = False
+    lane: Lane
+
+    def _route(self, label: Label | None) -> tuple[bytes, int]:
+        return self.lane(), BY_KEY
 
 
 def _sizes(held: Sequence[Any]) -> Iterable[int]:

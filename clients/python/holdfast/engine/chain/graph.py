@@ -12,7 +12,7 @@ from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
 from holdfast.asynccalls import AsyncMap
 from holdfast.engine.edgecodec.crossing import Crossing, Head, Pickled, Reread, Typed, arrived
-from holdfast.engine.statecodec.codec import Codec
+from holdfast.engine.statecodec.codec import SCALARS, Codec
 from holdfast.engine.statecodec.copies import copied, copied_all
 from holdfast.engine.statecodec.stateschema import schema_of_keys, schema_of_stored
 from holdfast.errors import JobProgramError
@@ -20,7 +20,8 @@ from holdfast.functions import OutputTag, instance
 from holdfast.policies import RecordErrors
 from holdfast.watermarks import Assigning, WatermarkStrategy
 
-from .edges import EdgeStage, OriginStage
+from .edges import EdgeStage, LaneStage, OriginStage
+from .lanes import lane_after
 from .operators import Operator
 from .resultflow import Flow, plan
 from .stages import Stage
@@ -52,7 +53,8 @@ class Input:
     table: bool = False  # it is the table of a join
     tag: OutputTag | None = None  # of a side output
     crossing: Crossing | None = None  # the encoding of values from or for another program
-    by_origin: bool = False  # it goes to `final()`, and the keys come from the stamps
+    by_origin: bool = False  # it goes to a hold, and the keys come from the stamps
+    in_lanes: bool = False  # with `by_origin`, the keys of results are their lanes instead
     revisions: bool = False  # the program has asked for each version of a result
     provisional: bool = False  # its values can be
     stamped: bool = False  # a downstream operator needs the stamps of the values
@@ -193,6 +195,8 @@ class Node:
             self.takes(task, slot)
             take = _counted(task, slot, self.build(task, given, None), True)  # type: ignore[misc]
             selector, keys = (None, self.keys) if given.selector is arrived else (given.selector, None)
+            if given.in_lanes:
+                keys = SCALARS[bytes]
             task.heads[edge.id] = Head(given.node.uid, crossing(given), selector, take, task.withdrawals.into(self, given), keys)
 
     def spec(self, parallelism: int, max_parallelism: int, strict_time: bool = False) -> job.Operator:
@@ -346,8 +350,10 @@ def _counted(task: Task, slot: int, out: Any, in_batches: bool) -> Any:
 def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: int) -> Any:
     """Builds the receiver for an input: an operator of the chain, or an outgoing edge. `slot` counts the values."""
     if edge := task.leaving.get((node.uid, given.number)):
-        kind = OriginStage if given.by_origin else EdgeStage
+        kind = LaneStage if given.in_lanes and given.stamped else OriginStage if given.by_origin else EdgeStage
         stage = kind(task, edge, crossing(given), given.selector, given.partitioner, given.stamped)
+        if isinstance(stage, LaneStage):
+            stage.lane = lane_after(task, behind)
         stage.operator.keys.declare(node.key_class())
         stage.operator.keys.adapt_to(node.flow.definition, node.flow.keeps_030)
         if behind is not None:

@@ -78,6 +78,16 @@ def is_provisional(edge: Input) -> bool:
     return any(before.provisional and passes_on(node, before) for before in node.inputs)
 
 
+def comes_in_order(edge: Input) -> bool:
+    """Reports whether an input has each key's provisional results in the order of time. Those of an interval join are not,
+    because its pairs wait for nothing."""
+    node = edge.node
+    if not edge.provisional:
+        return True
+    earlier = (before for before in node.inputs if passes_on(node, before))
+    return _kind(node) != job.OPERATOR_KIND_INTERVAL_JOIN and all(map(comes_in_order, earlier))
+
+
 def has_revisions(edge: Input) -> bool:
     """Reports whether the program has asked for revisions, on this input or before the stateless functions that lead to it."""
     return edge.revisions or _is_stateless(edge.node) and any(map(has_revisions, edge.node.inputs))

@@ -373,7 +373,7 @@ class Stage:
             self.operator.key, self.operator.keyless = key, self.keyless
             for table in self.tables:
                 if key not in table.entries:
-                    self.task.fetch([(table, [key]) for table in self.tables if key not in table.entries])
+                    self._fetch_alone(key)
                 table.current = table.entries[key]
                 if self.task.undo is not None:
                     self.task.undo.entry(table, table.current)
@@ -388,3 +388,10 @@ class Stage:
         except USER_CODE as error:
             blame(error, self.operator.uid)
             raise
+
+    def _fetch_alone(self, key: Any) -> None:
+        tables = [table for table in self.tables if key not in table.entries]
+        self.task.fetch([(table, [key]) for table in tables])
+        for table in tables:
+            if not (table.complete or table.copy.has_all_keys()):
+                self.task.note_miss(table, key)

@@ -111,6 +111,7 @@ class Task:
         # Whether the current batch may hold rows as JSON. Such a row lacks any change that the sender's key function made to it.
         self.is_reread = False
         self._settled = self._most = 0
+        self.note_miss: Callable[[Any, Any], None] = lambda table, key: None  # a key has cost a round trip of its own
         self.ask_due: Ask = _no_timers  # asks for timers that are due
         self.ask_in_record: Ask = _no_timers  # like ask_due, but in the middle of a record
         self.strict, self.has_data_time, self.checkpoints = assign.strict_time, assign.data_time, assign.checkpoints_enabled
@@ -254,7 +255,7 @@ class Task:
         self.origins.enter(body.batch)
         self.routed, self.is_reread = body.batch, type(head.codec) is Reread
         if head.keys is not None:
-            lengths = [length - 1 for length in body.batch.key_lengths]
+            lengths = [max(length - 1, 0) for length in body.batch.key_lengths]  # a withdrawal has no key
             self.arrived = head.keys.unpack(b"\x01" * len(lengths), lengths, body.batch.keys)
         self.deserialize, self.head = head.codec.give_all, head.take
         self.makes_new_values = type(head.codec) in (Pickled, Reread, Typed, Rows)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sized
 from typing import TYPE_CHECKING
 
+from holdfast._proto import job_pb2 as job
 from holdfast.timers import BEGIN_OF_TIME, BOTH, DATA_TIME, END_OF_TIME, EVENT_TIME, PENDING, PROCESSING_TIME, Domain
 
 from .datawait import DataWait
@@ -109,7 +110,9 @@ class Timekeeper:
             self._revise(operator, timers)
 
     def _revise(self, operator: Operator, timers: Timers) -> None:
-        if operator.time.has_begun and (timers.has_due() or timers.next <= PENDING):
+        definition = operator.flow.definition
+        timeless = definition is not None and definition.kind == job.OPERATOR_KIND_TABLE_JOIN  # its stream may have no time yet
+        if (operator.time.has_begun or timeless) and (timers.has_due() or timers.next <= PENDING):
             self._fire(operator, timers, PENDING)
 
     def check_restored(self) -> None:

@@ -320,8 +320,9 @@ class Execution:
 
         report = JobReport(job_id, spec, self._nodes, lambda: any(slot.busy for slot in slots), suspended, self.note_ends)
         report.start()
-        while not (done.wait(SAMPLE_EVERY) or self._stops()):
-            sample(filter(None, (slot.function_times() for slot in slots)))
+        pause = SAMPLE_EVERY
+        while not (done.wait(pause) or self._stops()):
+            pause = sample(filter(None, (slot.function_times() for slot in slots)))
             for i, slot in enumerate(slots):
                 if slot.stuck():
                     log.error("user code has not returned although its attempt has ended, so a new slot replaces its slot")

@@ -14,6 +14,7 @@ from typing import Any
 from holdfast._proto import probe_pb2 as probe
 
 SAMPLE_EVERY = 0.037  # seconds; a prime number of ms avoids syncing with user timers
+IDLE_SAMPLE_EVERY = 0.499  # the same, once no sample has found a running operator for a WINDOW
 WINDOW = 2.0  # seconds over which a share is computed
 
 _sampling = threading.Lock()
@@ -28,7 +29,7 @@ class FunctionTimes:
         self.thread = threading.get_ident()
         self._owners: dict[int, tuple[CodeType, str]] = {}  # keyed by code object id, since copies of code are equal
         self._spent: dict[str, float] = {}
-        self._since = self._sampled = time.monotonic()
+        self._since = self._sampled = self.busy_at = time.monotonic()
         self.shares: list[probe.FunctionTime] = []  # of the last window
 
     def marked(self, function: Any, uid: str) -> Any:
@@ -52,6 +53,7 @@ class FunctionTimes:
         if frame is not None:
             _, uid = self._owners[id(frame.f_code)]
             self._spent[uid] = self._spent.get(uid, 0) + max(now - self._sampled, 0)
+            self.busy_at = now
         self._sampled = now
         if (window := now - self._since) >= WINDOW:
             spent = {uid: self._spent.get(uid, 0) for _, uid in self._owners.copy().values()}
@@ -59,8 +61,9 @@ class FunctionTimes:
             self._spent, self._since = {}, now
 
 
-def sample(attempts: Iterable[FunctionTimes]) -> None:
-    """Takes one sample of each attempt."""
+def sample(attempts: Iterable[FunctionTimes]) -> float:
+    """Takes one sample of each attempt, and returns the seconds until the next one."""
+    pause = IDLE_SAMPLE_EVERY
     with _sampling:
         collects = gc.isenabled()
         gc.disable()  # before Python 3.12 a collection can start, and run finalizers, while another thread's frame is read
@@ -69,6 +72,9 @@ def sample(attempts: Iterable[FunctionTimes]) -> None:
             del frames[threading.get_ident()]  # otherwise this frame would refer to itself, and keep the other frames alive
             for times in attempts:
                 times.take(frames.get(times.thread), now)
+                if now - times.busy_at < WINDOW:
+                    pause = SAMPLE_EVERY
         finally:
             if collects:
                 gc.enable()
+    return pause

@@ -5,6 +5,8 @@ from __future__ import annotations
 import enum
 from typing import Any
 
+from holdfast.engine.chain.builtin import Each
+from holdfast.engine.chain.lanes import Lane
 from holdfast.engine.chain.resultflow import FOREVER
 from holdfast.engine.edgecodec.crossing import Crossing
 from holdfast.engine.probe.totals import moment
@@ -41,12 +43,15 @@ class Hold(TimedOperator):
 
     def __init__(self, codec: Crossing, consumer: Consumer = Consumer.ANY, in_order: bool = False) -> None:
         """With `in_order`, the operator has the keys of its consumer, and keeps each key's values in the order of time. Otherwise
-        it stores each value under the first byte of its origin, so that there are few keys to fetch."""
+        it stores each value under its lane or, before a sink that appends, under the first byte of its origin."""
         self._codec = codec
         self._consumer = consumer
         self._feeds_operator = consumer in (Consumer.FUNCTION, Consumer.COUNT_WINDOW)
         self.is_implicit = consumer is not Consumer.ANY
         self.in_order = in_order
+        self.in_lanes = not in_order and consumer is not Consumer.APPENDING_SINK
+        self._keeps_order = in_order  # of each key or lane
+        self._lane: Lane | None = None  # set while a value with a lane is processed
 
     def definition(self) -> None:
         return None
@@ -54,6 +59,22 @@ class Hold(TimedOperator):
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
         self._inputs = Inputs(self._operator)
+
+    def with_lanes(self, take: Each, lane: Lane, keeps_order: bool) -> Each:
+        """Wraps the function that takes the values of an input with lanes."""
+        self._keeps_order = keeps_order
+
+        def handle(value: Any) -> None:
+            self._lane = lane
+            try:
+                take(value)
+            finally:
+                self._lane = None
+
+        return handle
+
+    def _use_key(self, key: bytes) -> None:
+        self._operator.use_key((self._operator.key[0], key) if self._task.copy.co_partitioned else key)
 
     def process_element(self, value: Any) -> None:
         label, time = self._label(), self._task.timestamp() or 0
@@ -63,8 +84,7 @@ class Hold(TimedOperator):
             self._pass_at_once(value, time)
         else:
             if not self.in_order:
-                key = label.stamp.origin[:1]
-                self._operator.use_key((self._operator.key[0], key) if self._task.copy.co_partitioned else key)
+                self._use_key(self._lane() if self._lane else label.stamp.origin[:1])
             self._add_provisional(value, time, label)
 
     def _operators_never_wait(self) -> bool:
@@ -72,7 +92,10 @@ class Hold(TimedOperator):
 
     def _add_final(self, value: Any, time: int) -> None:
         """Passes a final value on, unless it would overtake a held value of its key."""
-        previous = self._inputs.last_through(time) if self.in_order else None
+        lane = self._lane() if self._lane and self._keeps_order and not self._inputs.is_empty() else b""
+        if lane:
+            self._use_key(lane)
+        previous = self._inputs.last_through(time) if self.in_order or lane else None
         if previous is None or previous.data[0] == PASSED_ON:
             self._counts[self._emitted] += 1
             self._out(value)
@@ -95,7 +118,8 @@ class Hold(TimedOperator):
 
     def _pass_at_once(self, value: Any, time: int) -> None:
         """Passes on a version of a result without waiting. A count window would take a revision for a late record."""
-        self._end_waits_before(time)
+        if self.in_order:
+            self._end_waits_before(time)
         self._pass_on(value, time, REVISES if self._task.revised() and self._consumer is not Consumer.COUNT_WINDOW else 0)
 
     def _store(self, admitted: Admission, value: Any, time: int, flags: int) -> None:
@@ -145,7 +169,7 @@ class Hold(TimedOperator):
     def _end_waits_before(self, time: int) -> None:
         """Emits the key's values that would otherwise be overtaken by one with the given timestamp."""
         first = time
-        while self.in_order and (previous := self._inputs.last_through(first - 1)) and previous.data[0] != PASSED_ON:
+        while self._keeps_order and (previous := self._inputs.last_through(first - 1)) and previous.data[0] != PASSED_ON:
             first = previous.time
         if first < time:
             self._end_waits(first, time - 1)

@@ -20,7 +20,7 @@ class FastHold(Hold, Shortcuts):
             label = task.envelope[1]
             if label is not PLAIN and (label is not None or origins.has_labels):
                 return take(value)
-            if self.in_order and not self._inputs.is_empty():
+            if self._keeps_order and not self._inputs.is_empty():
                 return take(value)
             counts[emitted] += 1
             self._out(value)

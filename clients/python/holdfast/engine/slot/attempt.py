@@ -23,6 +23,7 @@ from holdfast.engine.reading.poller import Batch, Poller
 from holdfast.engine.reading.positions import ends_within
 from holdfast.engine.records.failures import failure, fitted
 from holdfast.engine.state.divided import Pages
+from holdfast.engine.state.listing import Listing
 from holdfast.engine.state.workingcopy import Entry, Missing, PartRequest, Request, Table, WorkingCopy
 from holdfast.engine.statecodec.keys import VOTERS
 from holdfast.engine.transport.sendwindow import Window
@@ -133,7 +134,8 @@ class Attempt:
             contents[key] = contents.get(key, b"") + state.content
         published = Published(assign, self.window, self.link, self.inbox)
         self.task = Task(assign, contents, self.copy, published, self._fetch_in_record)
-        self.task.units.sleep = self._sleep
+        self.task.units.sleep, self.task.note_miss = self._sleep, self._note_miss
+        self._listings: dict[Table, Listing] = {}
         self.poller: Poller | Inputs = Inputs(self.task, self.link, self.inbox) if assign.inputs else Poller(
             slot.program.sources[assign.operator_uid], assign, self.inbox
         )
@@ -616,6 +618,16 @@ class Attempt:
     def _fetch_in_record(self, missing: Missing) -> None:
         """Asks for keys in the middle of a record."""
         self._in_record(lambda wait: self._fetch(self.copy.requests(missing, self.window.limits), wait))
+
+    def _note_miss(self, table: Table, key: Any) -> None:
+        """Counts a key that was fetched alone. Now and then it fetches a page of the table's other keys."""
+        if table not in self._listings:
+            self._listings[table] = Listing(table, key[0] if self.copy.co_partitioned else None)
+        if (listing := self._listings[table]).note_miss():
+            self._in_record(partial(self._fetch, [listing]))
+            keys, complete = listing.take_page()
+            self._fetch_in_record([(table, keys)])
+            table.complete = complete
 
     def _ask_due(self, table: Table, until: int | None, after: bytes) -> Due:
         """Asks for timers, between two records."""

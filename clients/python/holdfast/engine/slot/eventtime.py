@@ -24,6 +24,7 @@ from .inputs import Inputs
 from .splittimes import Newest, SplitTimes
 
 TELL_EVERY = 0.1  # the minimum seconds between two SourceTimes
+CALM_AFTER, CALM_EVERY = 5.0, 1.0  # after so many seconds without news, a source looks at the ends of its splits this seldom
 LOOK_EVERY = 0.05  # the seconds after which a chain that waits for a table looks again
 MOST_AHEAD = 4096  # the maximum number of announced times that a source remembers
 
@@ -65,7 +66,8 @@ class SourceTimes:
         self._told: dict[int, tuple[Newest | None, bool]] = {}
         self._first_ends: dict[Split, int] = {}  # for a table, the first known ends in this attempt
         self.last = self._told_last = False  # every record of the source is processed
-        self._told_at = 0.0
+        self._told_at, self._news_at = 0.0, time.monotonic()
+        self._told_oldest: int | None = None
         self._loads = task.is_table  # reports nothing until the table is read, so that its join waits
         self.paused = False  # the source is too far ahead of its alignment group (15.7)
         self._ahead: deque[Ahead] = deque()
@@ -101,6 +103,7 @@ class SourceTimes:
     def note(self, start: int, stop: int) -> None:
         """Notes the timestamps of processed records of the current batch."""
         self._times.note(start, stop)
+        self._news_at = time.monotonic()
         if self._loads:
             self._head_start.extend(self._began)
 
@@ -109,6 +112,12 @@ class SourceTimes:
         arrives.
         """
         return max(self._told_at + TELL_EVERY - time.monotonic(), 0)
+
+    def sleep(self) -> float | None:
+        """Like `wait`, for an attempt that has nothing else to do. Returns None if only a message can bring news."""
+        if self._told_at - self._news_at < CALM_AFTER or self._loads or self._ahead or self.waits():
+            return self.wait()
+        return max(self._told_at + CALM_EVERY - time.monotonic(), 0) if self._poller.positions.splits else None
 
     def tell(self) -> None:
         """Reports any changes to the host."""
@@ -123,14 +132,19 @@ class SourceTimes:
         splits = [_split_time(i, *now) for i, now in found.items() if self._told.get(i, (None, False)) != now]
         reached = self._time_at_end()
         grown = self._poller.splits_added()
-        if splits or grown or reached is not None or self.last and not self._told_last:
-            times = pb.SourceTimes(splits=splits, last=self.last, time_at_end_ms=reached, splits_added=grown)
+        oldest = self._times.oldest if self._task.ended_through and self._times.oldest != self._told_oldest else None
+        self._told_oldest = self._times.oldest
+        if splits or grown or reached is not None or oldest is not None or self.last and not self._told_last:
+            times = pb.SourceTimes(
+                splits=splits, last=self.last, time_at_end_ms=reached, splits_added=grown, min_timestamp_ms=oldest
+            )
             self._link.send(pb.OperatorMessage(source_times=times))
+            self._news_at = time.monotonic()
         self._told, self._told_last, self._told_at = found, self.last, time.monotonic()
 
     def tell_again(self) -> None:
         """Sends a complete report, because another node may now host the attempt."""
-        self._told, self._told_last, self.paused = {}, False, False
+        self._told, self._told_last, self._told_oldest, self.paused = {}, False, None, False
         self.tell()
 
 
@@ -244,7 +258,8 @@ class EventTime:
 
     def wait(self) -> float | None:
         """Returns the seconds until work is due even if no message arrives."""
-        waits: list[float] = [self._source.wait()] if self._source is not None else []
+        of_source = None if self._source is None else self._source.sleep()
+        waits = [] if of_source is None else [of_source]
         if self._yields_to_tables():
             waits.append(LOOK_EVERY)
         if (due := self._keeper.next()) <= END_OF_TIME:

@@ -21,7 +21,7 @@ class Inputs(threading.Thread):
     def __init__(self, task: Task, link: Link, inbox: Inbox) -> None:
         super().__init__(name="holdfast-inputs", daemon=True)
         self._task, self._link, self._inbox = task, link, inbox
-        self._stopped = threading.Event()
+        self._stopped, self._has_input = threading.Event(), threading.Event()
         self.processing = False
         self._seq, self._next, self._count = 0, 0, 0  # the newest input, and how many of its records are processed
 
@@ -30,6 +30,9 @@ class Inputs(threading.Thread):
         while not self._stopped.wait(SLOW):
             if self.processing and self._seq == seen and not self._inbox.events:
                 self._inbox.put(None, "slow")
+            self._has_input.clear()
+            if self._seq == seen and self._next >= self._count and not (self.processing or self._stopped.is_set()):
+                self._has_input.wait()
             seen = self._seq
 
     def take(self) -> Batch | None:
@@ -44,6 +47,7 @@ class Inputs(threading.Thread):
             if body.fencing_token == token:
                 records = self._task.enter(body) if body.batch.value_lengths else []
                 self._seq, self._next, self._count = body.input_seq, 0, len(records)
+                self._has_input.set()
                 return Batch(records, last=body.last)
         return None
 
@@ -83,3 +87,4 @@ class Inputs(threading.Thread):
 
     def stop(self) -> None:
         self._stopped.set()
+        self._has_input.set()

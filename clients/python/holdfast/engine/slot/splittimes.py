@@ -32,6 +32,7 @@ class SplitTimes:
         self._with_clock = with_clock
         self._task, self._tally, self._bound = task, task.totals.of(uid), out_of_orderness
         self.newest: dict[tuple[str, int], Newest] = {}
+        self.oldest: int | None = None  # the lowest timestamp
 
     def note(self, start: int, stop: int) -> None:
         """Notes the timestamps of processed records of the current batch."""
@@ -61,6 +62,8 @@ class SplitTimes:
                 return
             times, records = zip(*kept)
             low, high = min(times), max(times)
+        if self.oldest is None or low < self.oldest:
+            self.oldest = low
         if high >= SECONDS_FROM and low <= (now + DAY) // 1000 and self._with_clock:
             self._look_for_seconds(split, times, records, now)
         before = self.newest.get(name)

@@ -31,6 +31,12 @@ LOG_EVERY = 10.0  # minimum seconds between log lines, so that an outage does no
 FORBIDDEN = ("UNAUTHENTICATED", "PERMISSION_DENIED")  # errors that restarting the program cannot fix
 # Reasons that are fatal for this job id:
 FATAL = ("VERSION_NOT_SUPPORTED", "JOB_NOT_FOUND", "PROTOCOL_VIOLATION", "VALUE_TOO_LARGE", "SUPERSEDED", *FORBIDDEN)
+
+# A thread that reads a stream wakes ten times a second, so that Python 2 could handle signals. gRPC has no option for that.
+if (_waits := getattr(grpc, "_common", None)) is not None:
+    _waits.MAXIMUM_WAIT_TIMEOUT = 5.0
+
+
 class Held(NamedTuple):
     """The attempt that the slot holds, or 0 for none. An attempt that is bound to its stream ends when that stream does (12.4,
     14.3).

@@ -14,6 +14,7 @@ from holdfast.functions import RuntimeContext
 from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME, EVENT_TIME, PENDING
 
 from .join import LEFT, LEFT_SIDE, RIGHT, RIGHT_SIDE, JoinOperator, move_values, table_definition
+from .tablerows import TableRows
 from .values import SIGN, Values
 
 REVISION_FLAG = SIGN  # in the number of a waiting value that is a revision
@@ -24,18 +25,21 @@ class TableJoin(JoinOperator):
     """Joins each value with the newest row for the value's key. While the table is read, at the start of each attempt, the values
     wait.
 
-    The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through. A provisional
-    row stays among the provisional inputs until another row replaces it, because the table does not hold back data time."""
+    The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through."""
 
     waits_for_tables = True
 
     def definition(self) -> job.OperatorDefinition:
         return table_definition(job.OPERATOR_KIND_TABLE_JOIN, self._join)
 
+    def open(self, runtime_context: RuntimeContext) -> None:
+        super().open(runtime_context)
+        self._rows = TableRows(self._operator, self._row, self._inputs)
+
     def _open_states(self, runtime_context: RuntimeContext) -> None:
         value_type, row_type = self._join.types
         self._waiting = Values(runtime_context.get_map_state, value_type, LEFT)
-        self._row = runtime_context.get_map_state(MapStateDescriptor(RIGHT, row_type, key_type=bool))  # with the one entry True
+        self._row = runtime_context.get_map_state(MapStateDescriptor(RIGHT, row_type, key_type=bool))  # see TableRows
         self._misses: set[Any] = set()  # recent keys whose values found no row, used only for a warning
         self._former_waiting = Values(self._operator.former_state, value_type, "waiting")
         self._former_row = self._operator.former_state(ValueStateDescriptor("row", row_type))
@@ -58,28 +62,17 @@ class TableJoin(JoinOperator):
             return
         self._waiting.append(time, value, REVISION_FLAG if revision else 0)
 
-    def _track_origin(self, label: Label | None) -> bool:
-        """Records the origin of the current row, so that a withdrawal of that origin deletes the row. The origin of the previous
-        row is forgotten. Returns False if the row is outdated.
-        """
-        stamp, former = label and label.stamp, self._inputs.between(END_OF_TIME, END_OF_TIME)
-        if stamp and former and former[0].origin == stamp.origin and former[0].version > stamp.version:
-            return False
-        self._inputs.forget(former)
-        if (admitted := self._inputs.admit(label, END_OF_TIME)).provisional:
-            self._inputs.keep(admitted, bytes([RIGHT_SIDE]))
-        return True
-
     def process_element2(self, value: Any) -> None:
         if self._operator.has_null_key():  # it matches nothing
             return
         self._migrate()
-        if self._inputs.exist and not self._track_origin(self._label(2)):
-            return
         row = applied(value, self._row.get(True)) if type(value) is Change else self._join.row(value)
         if self._join.from_files and self._time.loading and row is not None:
             self._notice_repeated_key()
-        self._row.put(True, row)
+        if self._inputs.exist:
+            self._rows.put(row, self._label(2))
+        else:
+            self._row.put(True, row)
         if self._misses and row is not None and self._operator.held_key() in self._misses:
             self._notice_row_after_value()
 
@@ -110,8 +103,7 @@ class TableJoin(JoinOperator):
         if timer.kind in FOR_INPUTS:
             self._inputs.take_final(timer.time)
             if (withdrawn := self._inputs.take_withdrawn(timer)) and withdrawn[0].data[0] == RIGHT_SIDE:
-                self._inputs.forget(withdrawn)
-                self._row.remove(True)
+                self._rows.withdraw(withdrawn)
             return
         for time, number, value in self._waiting.take_some():
             self._release(label_of(REVISION_MARK if number >= REVISION_FLAG else 0), value, time)
