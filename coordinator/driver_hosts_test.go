@@ -63,9 +63,9 @@ func TestDriver_SlotThatLeftASilentHostIsNotWaitedFor(t *testing.T) {
 	l := hostLeader(t, func(*holdfastv1.JobSpec) {})
 	l.silent["n1"], l.streams["n2"] = true, nil
 	l.connect("n2", "s3", "i1", "p1")
-	l.pass(time.Second)
+	l.pass(time.Second / 2)
 	l.session("s1")
-	l.pass(2 * time.Second)
+	l.pass(time.Second)
 	l.session("s3")
 }
 
@@ -159,4 +159,13 @@ func TestDriver_ReportsEndWithAnEarlyCheckpoint(t *testing.T) {
 			t.Errorf("after %d ends a checkpoint is pending: %v, want %v", ends, got, want)
 		}
 	}
+}
+
+// The slot of a program in the simple mode dies with its node, and so cannot resume even an attempt on the memory backend.
+func TestDriver_SlotThatHasResumedNothingIsNotWaitedFor(t *testing.T) {
+	l := hourly(t)
+	l.silent["n1"] = true
+	l.connect("n2", "s3", "i1", "p1")
+	l.pass(3 * time.Second)
+	l.on("s3")
 }

@@ -37,7 +37,7 @@ func TestDriver_AssignsPublishers(t *testing.T) {
 		t.Fatalf("the targets are %v, want the host of the subtask", got)
 	}
 	l.Must(due(d, now, l.M.View, (*internalv1.Command).GetAssignPublishers)[0])
-	now = now.Add(driver.DefaultConfig().SessionTimeout)
+	now = now.Add(3 * time.Second) // long before the session timeout
 	report("other", "inc2")
 	if got := targets(); len(got) != 1 || got[0].NodeId != "other" {
 		t.Fatalf("the targets are %v, want the node that is heard of", got)

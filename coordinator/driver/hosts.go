@@ -133,10 +133,39 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 }
 
 // leftSilentHost reports whether an attempt is known to have ended, even though the attempt's host is silent and cannot say so.
-// That is the case if the attempt cannot be resumed and its slot now has a stream on another node, since a slot has one stream at a
-// time. The driver then need not wait for the session timeout.
+// That is the case if its slot now has a stream on another node: a slot has one stream at a time, and a stream is reported only after
+// it has resumed what it can. The driver then need not wait for the session timeout.
 func (d *Driver) leftSilentHost(now time.Time, ref coordinator.SubtaskRef) bool {
-	return d.unheard(now, ref.Subtask.NodeId) > d.cfg.NodeSilence && !coordinator.Resumable(ref) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
+	return d.seemsDown(now, ref.Subtask.NodeId, d.cfg.NodeSilence) && !coordinator.HasHome(ref.Job) && d.isBack(now, ref.Job, ref.Subtask)
+}
+
+// seemsDown reports whether a node has not reported for longer than `silence`.
+func (d *Driver) seemsDown(now time.Time, node string, silence time.Duration) bool {
+	if _, heard := d.reports[node]; !heard {
+		silence /= 2 // the election has taken time too, and hosts report to a new leader at once
+	}
+	return d.unheard(now, node) > silence
+}
+
+// expireDeserted makes a host's report stale after half the usual silence, if one of its slots has since connected to another node.
+func (d *Driver) expireDeserted(now time.Time) {
+	for node, r := range d.reports {
+		hasLeft := func(s *internalv1.OperatorStream) bool { return d.reportedAfter(r.at, s) }
+		if d.fresh(now, node) && now.Sub(r.at) > d.cfg.NodeSilence/2 && slices.ContainsFunc(r.streams, hasLeft) {
+			r.at = r.at.Add(-d.cfg.NodeSilence / 2)
+			d.reports[node] = r
+		}
+	}
+}
+
+// reportedAfter reports whether the slot of a stream is in any report that came after the given time.
+func (d *Driver) reportedAfter(at time.Time, s *internalv1.OperatorStream) bool {
+	for _, r := range d.reports {
+		if r.at.After(at) && slices.ContainsFunc(r.byJob[s.JobId], func(other *internalv1.OperatorStream) bool { return other.InstanceId == s.InstanceId }) {
+			return true
+		}
+	}
+	return false
 }
 
 // isBack reports whether the slot that ran a subtask has a stream again, which shows that the slot's process is alive.

@@ -42,10 +42,14 @@ func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []
 	return out
 }
 
-// hasPublisher reports whether the node process that publishes a sink is believed to be alive.
+// publisherSilence is how long a node may be silent before its sinks get another publisher.
+const publisherSilence = 2 * time.Second
+
+// hasPublisher reports whether the node process that publishes a sink is believed to be alive. A mistake costs only a new
+// connection, since the next publisher fences this one.
 func (d *Driver) hasPublisher(now time.Time, view *coordinator.View, s *internalv1.Sink) bool {
 	n := view.NodeRecord(s.NodeId)
-	return n != nil && n.Incarnation == s.Incarnation && !d.silent(now, s.NodeId)
+	return n != nil && n.Incarnation == s.Incarnation && !d.seemsDown(now, s.NodeId, min(publisherSilence, d.cfg.SessionTimeout))
 }
 
 // publisherNodes lists the registered nodes that have reported recently, sorted by id.
