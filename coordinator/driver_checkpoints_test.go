@@ -72,3 +72,27 @@ func TestDriver_GoesOnWithoutAProcess(t *testing.T) {
 		}
 	}
 }
+
+func TestDriver_ARestingJobTakesFewerCheckpoints(t *testing.T) {
+	for name, wakes := range map[string]bool{"work comes": true, "time passes": false} {
+		t.Run(name, func(t *testing.T) {
+			l := newLeader(t)
+			spec := coordinator.CounterSpec("count")
+			spec.Checkpoint.IntervalMs = 10_000
+			l.Must(coordinator.Submit(spec, "", "job"))
+			l.Must(coordinator.Splits("job", 0))
+			l.connect("n1", "s1", "i1", "p1")
+			l.pass(time.Second)
+			l.streams["n1"][0].RestingToken = l.on("s1").Token
+			l.pass(20 * time.Second)
+			l.triggered(0)
+			if wakes {
+				l.streams["n1"][0].RestingToken = 0
+			} else {
+				l.pass(10 * time.Second)
+			}
+			l.pass(time.Second)
+			l.triggered(1)
+		})
+	}
+}

@@ -57,6 +57,8 @@ type RestoredTime struct {
 	KeepsJoins, HoldsAtEnds bool
 	// Joins has the definitions of the chain's joins without windows, by uid. The caller must not change them.
 	Joins map[string]*holdfastv1.OperatorDefinition
+	// Overwriting lists the chain's windows whose partial results would replace an earlier run's rows, unless the user has accepted that.
+	Overwriting []string
 	// JumpedTo is the time to which the watermark of the chain's own operators had jumped (rule T10).
 	JumpedTo int64
 	// OperatorWatermarks has the watermark that each window and join of the chain had reached, by uid (rule T7c).
@@ -83,6 +85,9 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	flow := resultflow.Of(j.Spec)
 	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return TimersFollowClock(o, flow[o.Uid]) })
 	out.JumpedTo = restoredJump(ref)
+	if view.Has(feature.ReopenedWindows) && !j.ReopeningAccepted {
+		out.Overwriting = overwritingWindows(flow, v.Chain)
+	}
 	out.OutputLags = followsSQL(j.Spec, v.Chain)
 	out.describeJoins(j, v.Chain, view.Has(feature.KeptJoins))
 	newest := map[splitKey]int64{}

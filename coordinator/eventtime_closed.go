@@ -174,7 +174,7 @@ func (t *RestoredTime) describeJoins(j jobState, chain []string, enabled bool) {
 		if isJoinWithoutWindows(o) {
 			t.Joins[o.Uid] = o.Definition
 		}
-		keptWindows := enabled && o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN && !t.ClosesAtEnd
+		keptWindows := enabled && ClosesByEventTime(o) && !t.ClosesAtEnd
 		t.HoldsAtEnds = t.HoldsAtEnds || bounded && (alwaysKept || keptWindows)
 	}
 	t.KeepsAtEnd = t.KeepsAtEnd || t.KeepsJoins

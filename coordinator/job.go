@@ -249,6 +249,7 @@ func (m *Machine) applyResumeJob(c *internalv1.ResumeJob) *internalv1.CommandRes
 	if c.AcceptGap {
 		forgetLost(j)
 		j.PartitioningAccepted = j.PartitioningAccepted || partitioning == keysSpread
+		j.ReopeningAccepted = j.ReopeningAccepted || m.Has(feature.ReopenedWindows) && j.Reason.GetMetadata()[reopenedKey] != ""
 		if p := m.gapOf(j.Reason); p != nil {
 			j.AcceptedGaps = append(j.AcceptedGaps, p)
 		}

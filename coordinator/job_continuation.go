@@ -133,6 +133,7 @@ func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 		j.AcceptedGaps = slices.Clone(from.AcceptedGaps)
 	}
 	j.PartitioningAccepted, j.NamedSavepoint = from.PartitioningAccepted, from.NamedSavepoint
+	j.ReopeningAccepted = from.ReopeningAccepted
 	continueKeyGroups(j, from)
 	m.continueStops(j, from)
 	m.continueKeyTypes(j, from)

@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -83,6 +84,7 @@ func (m *Machine) savesNewest(j jobState, c *internalv1.BeginCheckpoint) bool {
 // saveNewest turns the newest completed checkpoint into a savepoint, which is then written like any other.
 func (m *Machine) saveNewest(index uint64, j jobState, c *internalv1.BeginCheckpoint) *internalv1.CommandResult {
 	directory, e := m.savepointDirectory(j, c)
+	e = cmp.Or(e, m.checkDrain(j, c.Then))
 	chk := completedCheckpoint(j)
 	switch {
 	case e != nil:

@@ -5,6 +5,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -188,6 +189,7 @@ func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
 	a.Outputs = edgeIDs(outputs, func(e EdgeView) uint32 { return uint32(len(e.Subtasks)) })
 	a.KeyTypes = view.keyTypesOf(ref)
 	describeTime(a, j, v)
+	a.Lanes = a.Withdrawals && view.Has(feature.Lanes)
 	for _, r := range st.FailedRecords {
 		a.FailedRecords = append(a.FailedRecords, proto.CloneOf(r))
 	}

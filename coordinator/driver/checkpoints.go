@@ -36,7 +36,7 @@ func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1
 	if c := d.drain(now, view, j, t); c != nil {
 		return c
 	}
-	due := (now.Sub(t.lastBegin) >= time.Duration(c.IntervalMs)*time.Millisecond || d.outputAsks(now, j) ||
+	due := (d.intervalPassed(now, j, t) || d.outputAsks(now, j) ||
 		now.Sub(t.lastBegin) >= ReportedFor && anyReports(j)) &&
 		now.Sub(t.completedAt) >= time.Duration(c.MinPauseMs)*time.Millisecond
 	if !goesOn || coordinator.OutputBacklog(j) || t.yields(now, j) || !due && !d.lastCheckpointDue(now, j, t) {
@@ -46,6 +46,32 @@ func (d *Driver) checkpoint(now time.Time, view *coordinator.View, j *internalv1
 	return &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{
 		JobId: j.JobId, Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_PERIODIC, TimeMs: now.UnixMilli(), MovingSubtaskIds: d.planMoves(now, view, j, t),
 	}}}
+}
+
+// While all its subtasks rest, a job's checkpoint interval is multiplied by restFactor for each subtask, up to longestRest. A checkpoint
+// costs each subtask some work, so all resting jobs cost about the same.
+const restFactor, longestRest = 3, time.Minute
+
+// intervalPassed reports whether it is time for a periodic checkpoint.
+func (d *Driver) intervalPassed(now time.Time, j *internalv1.Job, t *jobTimers) bool {
+	since, interval := now.Sub(t.lastBegin), time.Duration(j.Spec.Checkpoint.IntervalMs)*time.Millisecond
+	if since < interval || since >= longestRest {
+		return since >= interval
+	}
+	rests, pause := true, time.Duration(0)
+	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
+		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
+			rests = rests && d.streamOf(now, st).GetRestingToken() == st.FencingToken
+			pause += restFactor * interval
+		}
+	})
+	return !rests || since >= pause || needsCheckpoints(j)
+}
+
+// needsCheckpoints reports whether a job makes progress at checkpoints, even without records.
+func needsCheckpoints(j *internalv1.Job) bool {
+	return j.OnTrial || slices.ContainsFunc(j.Sinks, func(s *internalv1.Sink) bool { return len(s.Units) > 0 }) ||
+		slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Sql != nil || o.Watermarks.GetFollowsSink() != "" })
 }
 
 // cutTimeout is the savepoint timeout of a job without periodic checkpoints, which has no checkpoint timeout.

@@ -169,6 +169,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 	if look {
 		d.lookAt = now.Add(lookEvery)
 		d.lags.forgetRemoved(view)
+		d.expireDeserted(now)
 	}
 	for _, j := range view.JobRecords() {
 		if !coordinator.Assignable(j.Status) || j.Candidate {

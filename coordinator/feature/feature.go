@@ -100,4 +100,8 @@ const (
 
 	ProgramDefaults Feature = 13 // a job names the release whose behaviour its program has
 	QuietRanges     Feature = 13 // the replication slot of a stopped job moves past log that has no changes for the job
+
+	KeptDrains      Feature = 13 // a drain keeps windows as the end of the input does, and is refused while the job does not run
+	ReopenedWindows Feature = 13 // a record suspends its job if it reopens a closed window whose result is in an upsert table
+	Lanes           Feature = 13 // final() keeps the results of each key in order
 )

@@ -91,11 +91,16 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 		return e
 	}
 	continues := ""
-	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { continues = view.WouldContinue(c) })
-	if continues == "" {
-		return nil
+	var e *holdfastv1.Error
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		if continues = view.WouldContinue(c); continues != "" {
+			e = view.CheckDrained(continues)
+		}
+	})
+	if continues == "" || e != nil {
+		return e
 	}
-	e := snapshots.CheckContinues(s.toContinue(last), c.Spec, c.DroppedStates, c.SpecVersion)
+	e = snapshots.CheckContinues(s.toContinue(last), c.Spec, c.DroppedStates, c.SpecVersion)
 	if e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE && c.Restore.GetFrom().GetAllowNonRestoredState() {
 		return nil
 	}

@@ -198,7 +198,7 @@ var stopAction = &action{
 	question: func(j *job) (block, error) {
 		return block{Title: "Stop the job with a savepoint?", Text: "It processes nothing after the savepoint, and is finished once that is written.",
 			Form: &form{Submit: "Stop the job", Fields: []field{directoryField(j),
-				{Kind: "checkbox", Name: "drain", Label: "Drain", Help: "Fire all windows and timers first. Such a savepoint is not for continuing."}}}}, nil
+				{Kind: "checkbox", Name: "drain", Label: "Drain", Help: "Fire all windows and timers of event time first. Only windows that feed upsert tables can continue afterwards."}}}}, nil
 	},
 	do: func(j *job, request string) (string, error) {
 		return inTurn(j, request, func(request string) (interface{ GetOperationId() string }, error) {

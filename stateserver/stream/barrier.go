@@ -31,6 +31,8 @@ type barrier struct {
 	checkpoint uint64
 	state      barrierState
 	startDelay time.Duration
+	// `drains` is set if the checkpoint drains the job.
+	drains bool
 	// `alignment` is the time in microseconds from the first barrier of another subtask until this barrier was sent. It is nil if
 	// no such barrier arrived.
 	alignment        *uint64
@@ -113,6 +115,7 @@ func (bs *barriers) follow(v coordinator.SubtaskView) {
 	}
 	if v.LatestCompleted > bs.completed {
 		bs.completed = v.LatestCompleted
+		x.hold.rest.noteCompleted(time.Now())
 		x.hold.output.completed(v.LatestCompleted)
 		crashpoint.Hit(crashpoint.CompleteApplied)
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_CheckpointComplete{CheckpointComplete: &holdfastv1.CheckpointComplete{
@@ -140,9 +143,10 @@ func (bs *barriers) offer(p *coordinator.PendingView) {
 		}
 	}
 	bs.newest.send(p.ID, p.TriggeredMs, first, x.node.Now())
+	bs.newest.drains = p.Then == holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
 	x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Barrier{Barrier: &holdfastv1.Barrier{
 		FencingToken: h.token, CheckpointId: p.ID, BaseCheckpointId: p.Base, TimestampMs: p.TriggeredMs, Kind: p.Kind, Then: p.Then}}})
-	if t := h.time; t != nil && t.source != nil && t.told.Time != watermark.End && p.Then == holdfastv1.BarrierThen_BARRIER_THEN_DRAIN {
+	if t := h.time; t != nil && t.source != nil && t.told.Time != watermark.End && bs.newest.drains {
 		bs.drains = p.ID
 	}
 	crashpoint.Hit(crashpoint.BarrierSent)

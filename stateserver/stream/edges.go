@@ -54,7 +54,7 @@ func (c edgeClient) held(do func()) {
 // Input implements [exchange.Client].
 func (c edgeClient) Input(m *holdfastv1.Input) {
 	c.held(func() {
-		c.x.hold.time.noticeReopened(m)
+		c.x.hold.time.checkInput(m)
 		c.x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Input{Input: m}})
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/overdue"
@@ -48,6 +49,9 @@ type heldTime struct {
 	cut   timeCut
 	// `look` is the timer that recomputes the watermark when only the passing of time can change the watermark.
 	look *time.Timer
+	// `paced` is set while nothing but the clock has moved since `look` was set. The next watermark then waits for that timer. If it followed
+	// the client's answer, a round trip of a millisecond would keep both sides busy.
+	paced bool
 	// `room` limits the data that windows retain for revisions, so that the state stays within its size limits.
 	room revisionRoom
 	// `end` holds the chain's behaviour at the end of the input, and information about earlier runs that ended.
@@ -181,13 +185,16 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	if f.TimeAtEndMs != nil && t.strategy.GetFollowsSink() != "" {
 		t.source.Reached(min(*f.TimeAtEndMs, watermark.End-1))
 	}
+	if f.MinTimestampMs != nil {
+		t.checkReopened(*f.MinTimestampMs, false)
+	}
 	if f.SplitsAdded {
 		t.x.hold.discovery.hurry()
 	}
 	t.last = t.last || f.Last
 	switch {
 	case f.Last && t.x.hold.barriers.drains != 0:
-		t.source.Drain()
+		t.source.Drain(t.end.keeps && feature.KeptDrains.EnabledAt(t.x.node.ClusterVersion()))
 	case f.Last:
 		t.source.Last(now)
 	}
@@ -196,6 +203,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 
 // `tell` sends the current watermark to the client of a source, once the client has passed on the previous one.
 func (t *heldTime) tell() {
+	t.paced = false
 	if t.x.hold.opening || len(t.underWay) > 0 || t.told.Time == watermark.End || t.x.hold.discovery.holdsTime && !t.last {
 		return
 	}
@@ -214,6 +222,7 @@ func (t *heldTime) tell() {
 		wait = askEvery
 	}
 	if wait > 0 {
+		t.paced = true
 		token := t.x.hold.token
 		t.look = time.AfterFunc(wait, func() {
 			t.x.mu.Lock()
@@ -314,7 +323,9 @@ func (t *heldTime) takePassed(f *holdfastv1.WatermarkPassed) {
 		m = m.Active()
 	}
 	t.forward(m)
-	t.tell()
+	if !t.paced || f.StateNearLimit {
+		t.tell()
+	}
 }
 
 // resume restores a watermark that the client received on an earlier stream.

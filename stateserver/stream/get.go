@@ -7,6 +7,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/timers"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -42,6 +44,8 @@ type getCall struct {
 	read func(r keysRead, vals *keyedstate.Values) error
 	// `due` reads the due timers. It returns errGone if the attempt has ended.
 	due func(state uint32, q timers.Query) (*timers.Due, error)
+	// `scan` passes the state to `visit`. It returns errGone if the attempt has ended.
+	scan func(visit func(scanner) error) error
 	// byPartition is set if the subtask is co-partitioned.
 	byPartition bool
 	// `failed` is called with the reason if the values cannot be read.
@@ -103,8 +107,8 @@ func (q *getQueue) answer(c *getCall) {
 		if room <= 0 {
 			page, room = q.turnPage(c.ctx, page), valuesBytes
 		}
-		if sec.Due != nil {
-			out, err := readDue(c, sec, room, now)
+		if sec.Due != nil || sec.ListFrom != nil {
+			out, err := readPage(c, sec, room, now)
 			if errors.Is(err, hosting.ErrGone) {
 				return
 			}
@@ -112,8 +116,9 @@ func (q *getQueue) answer(c *getCall) {
 				c.failed(err)
 				return
 			}
-			page.Sections = append(page.Sections, &holdfastv1.ValueSection{StateId: sec.StateId, Timers: out, Section: uint32(i)})
-			room -= len(out.Timers) + valueOverheadBytes*len(out.Lengths)
+			out.Section = uint32(i)
+			page.Sections = append(page.Sections, out)
+			room -= proto.Size(out)
 			continue
 		}
 		r := readOf(sec)
@@ -141,6 +146,17 @@ func (q *getQueue) answer(c *getCall) {
 	page.Last = true
 	q.pushValues(c.ctx, page)
 	q.x.s.metrics.getAnswered(c.came)
+}
+
+// readPage answers a section that asks for due timers, or for a page of keys.
+func readPage(c *getCall, sec *holdfastv1.KeySection, room int, nowMs int64) (out *holdfastv1.ValueSection, err error) {
+	out = &holdfastv1.ValueSection{StateId: sec.StateId}
+	if sec.Due != nil {
+		out.Timers, err = readDue(c, sec, room, nowMs)
+	} else {
+		out.Listed, err = listKeys(c, sec)
+	}
+	return out, err
 }
 
 // turnPage sends a page and begins the next.

@@ -58,17 +58,27 @@ func (x *hostState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorS
 	r := &hosting.Ready{Token: h.token, Checkpoint: f.CheckpointId, Positions: f.Positions, KeyTypes: f.KeyTypes, Totals: f.Totals, OperatorState: state, InFlight: x.hold.edges.inFlight(f.CheckpointId), Times: func(now time.Time) *holdfastv1.SubtaskCheckpointTimes {
 		return h.barriers.newest.times(f.CheckpointId, now)
 	}}
-	x.state.Submit(h.token, func(st backend.State) { x.applied(h, f.Seq, x.state.Cut(st, r)) })
+	drains := h.mayLeaveUnfinished(f.CheckpointId)
+	x.state.Submit(h.token, func(st backend.State) {
+		if drains {
+			r.Totals = x.lastTotals(h, st, r.Totals)
+		}
+		x.applied(h, f.Seq, x.state.Cut(st, r))
+	})
+}
+
+// lastTotals adds notices about what the end of the input leaves in the state.
+func (x *hostState) lastTotals(h held, st backend.State, totals []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	notices := countUnfinished(h.unfinished, st, h.index)
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.withUnfinished(h.token, totals, notices)
 }
 
 func (x *hostState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePart) {
 	h := x.hold
 	x.state.Submit(h.token, func(st backend.State) {
-		if notices := countUnfinished(h.unfinished, st, h.index); len(notices) > 0 {
-			x.mu.Lock()
-			x.reportUnfinished(f, notices)
-			x.mu.Unlock()
-		}
+		f.Totals = x.lastTotals(h, st, f.Totals)
 		x.applied(h, f.Seq, x.state.Finish(h.ctx, st, h.token, f, state))
 	})
 }
@@ -113,6 +123,12 @@ func (x *hostState) get(g *holdfastv1.Get) {
 					return x.state.Entries.GetDividing(r.state, r.group, r.lengths, r.keys, vals, vals.NowMs)
 				}
 				return r.from(x.state.Entries, vals, divide)
+			},
+			scan: func(visit func(scanner) error) error {
+				if h.ctx.Err() != nil {
+					return hosting.ErrGone
+				}
+				return visit(st)
 			},
 			failed: func(err error) { x.getFailed(h, g, err) },
 		})

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
@@ -23,10 +24,14 @@ type inputEnd struct {
 	tableEdges []uint32
 	// `closed` lists the operators whose results an earlier run has emitted for good. An entry is removed once it is reported.
 	closed []*holdfastv1.ClosedWindows
+	// `overwriting` lists the windows that must not open again. `refused` is set once a record has come for one of them.
+	overwriting []string
+	refused     bool
 }
 
 func newInputEnd(f facts) inputEnd {
 	e := inputEnd{closes: f.time.ClosesAtEnd, keeps: f.time.KeepsAtEnd, keepsJoins: f.time.KeepsJoins, joins: f.time.Joins}
+	e.overwriting = f.time.Overwriting
 	for _, in := range f.inputs {
 		if in.TableOf == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN {
 			e.tableEdges = append(e.tableEdges, in.ID)
@@ -48,21 +53,34 @@ func (e *inputEnd) isPlainTableJoin(uid string) bool {
 	return e.joins[uid].GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN
 }
 
-// noticeReopened reports the first record that might have changed the results of an earlier run.
-func (t *heldTime) noticeReopened(input *holdfastv1.Input) {
-	times := input.GetBatch().GetTimestampsMs()
-	if t == nil || len(t.end.closed) == 0 || len(times) == 0 {
-		return
+// checkInput calls checkReopened for records from another subtask.
+func (t *heldTime) checkInput(input *holdfastv1.Input) {
+	if times := input.GetBatch().GetTimestampsMs(); t != nil && len(t.end.closed) > 0 && len(times) > 0 {
+		t.checkReopened(slices.Min(times), slices.Contains(t.end.tableEdges, input.EdgeId))
 	}
-	oldest, isRow := slices.Min(times), slices.Contains(t.end.tableEdges, input.EdgeId)
+}
+
+// checkReopened reports the first record that might have changed the results of an earlier run. If a partial result would overwrite
+// those, it suspends the job instead (rule U12).
+func (t *heldTime) checkReopened(oldest int64, isRow bool) {
 	t.end.closed = slices.DeleteFunc(t.end.closed, func(c *holdfastv1.ClosedWindows) bool {
 		text := t.end.reopenedText(c, oldest, isRow)
-		if text != "" {
-			t.x.notify(c.OperatorUid, "reopened", text+" run the job over all input with `holdfast run --fresh`")
+		if text == "" {
+			return false
 		}
-		return text != ""
+		text += " run the job over all input with `holdfast run --fresh`"
+		if !slices.Contains(t.end.overwriting, c.OperatorUid) {
+			t.x.notify(c.OperatorUid, "reopened", text)
+			return true
+		}
+		t.end.refused = true
+		t.x.failAttempt(t.x.hold, holdfastv1.FailureClass_FAILURE_CLASS_EXTERNAL, coordinator.Reopened(text))
+		return true
 	})
 }
+
+// hasRefused reports whether the attempt has taken a record whose results no checkpoint may publish.
+func (t *heldTime) hasRefused() bool { return t != nil && t.end.refused }
 
 // reopenedText returns the start of the notice for a record with the given timestamp, or "" if the record needs none.
 func (e *inputEnd) reopenedText(c *holdfastv1.ClosedWindows, at int64, isRow bool) string {
@@ -78,7 +96,7 @@ func (e *inputEnd) reopenedText(c *holdfastv1.ClosedWindows, at int64, isRow boo
 		return text + "Those results are not withdrawn, and the record may miss partners that the join has discarded. For the results of a single run,"
 	}
 	return text + "That run's windows are gone, so new results for that time include only the new records. For whole results, " +
-		"write them only to an upsert table in default time, or"
+		"write them only to upsert tables, in default time and without final(), and"
 }
 
 // putLastTimes adds event times to the last positions of a source, if a later run will continue the job's time. That run needs

@@ -216,6 +216,12 @@ func (s shape) checkGet(g *holdfastv1.Get, lim *holdfastv1.Limits) *holdfastv1.E
 			}
 			continue
 		}
+		if sec.ListFrom != nil {
+			if e := s.checkListing(where, sec); e != nil {
+				return e
+			}
+			continue
+		}
 		if e := s.checkColumns(where, sec.StateId, sec.KeyGroup, sec.KeyLengths, sec.Keys, lim.KeyBytes); e != nil {
 			return e
 		}

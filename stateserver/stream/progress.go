@@ -32,6 +32,9 @@ func (x *session) onProgress(p *holdfastv1.SourceProgress) {
 		return
 	}
 	s := &x.hold.source
+	if p.Records != s.records {
+		x.noteWork()
+	}
 	if s.heard || !s.resumed {
 		x.s.sessions.countRecords(sourceKey{x.jobID, s.operator}, recordCounts{
 			records: max(p.Records, s.records) - s.records, failed: max(p.FailedRecords, s.failed) - s.failed,

@@ -49,6 +49,9 @@ func (x *session) recv(stream holdfastv1.OperatorService_RunServer) {
 
 // handle validates and dispatches one message. The caller holds mu.
 func (x *session) handle(m *holdfastv1.OperatorMessage) {
+	if showsWork(m) {
+		x.noteWork()
+	}
 	switch f := m.GetMessage().(type) {
 	case *holdfastv1.OperatorMessage_Heartbeat:
 		x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_HeartbeatEcho{HeartbeatEcho: &holdfastv1.HeartbeatEcho{Sequence: f.Heartbeat.GetSequence()}}})
@@ -105,7 +108,7 @@ func (x *session) onFlush(f *holdfastv1.Flush) {
 }
 
 func (x *session) onReady(f *holdfastv1.CheckpointReady) {
-	if !x.current(f.FencingToken, "CheckpointReady") {
+	if !x.current(f.FencingToken, "CheckpointReady") || x.hold.time.hasRefused() {
 		return
 	}
 	if e := x.hold.shape.checkPositions("CheckpointReady", f.Positions); e != nil {
@@ -129,6 +132,7 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 		return
 	}
 	crashpoint.Hit(crashpoint.ReadyReceived)
+	x.noteSnapshot(f.Positions, state.Packed)
 	coordinator.ShortenPositions(f.Positions, x.node.ClusterVersion())
 	x.hold.time.putTimes(f.CheckpointId, f.Positions)
 	if state.Declined == nil {

@@ -91,6 +91,7 @@ type session struct {
 
 // `held` describes the subtask that a stream holds.
 type held struct {
+	rest           rest
 	subtask        uint64 // 0: standby
 	token, attempt uint64
 	shape          shape
@@ -162,6 +163,9 @@ func (x *session) describe() *internalv1.OperatorStream {
 	defer x.mu.Unlock()
 	s.BeganToken, s.BeganMs, s.Flow, s.Agent = x.hold.token, x.hold.begunMs, x.takeFlow(), x.agent
 	s.Alignment, s.Transfer = x.hold.time.alignment(), x.transfer()
+	if x.hold.rest.report(time.Now()) {
+		s.RestingToken = x.hold.token
+	}
 	if x.hold.atEnd {
 		s.EndOfInputToken, s.EndOfInputAfter = x.hold.token, x.hold.endAfter
 	}

@@ -41,6 +41,8 @@ type workingState interface {
 type logState struct {
 	*session
 	newest *proposedFrame // nil: none on this stream
+	// `delayed` proposes the frame that waits in afterFlushes, if any.
+	delayed func()
 }
 
 // proposedFrame is a frame that has been proposed to the log.
@@ -66,19 +68,55 @@ func (x *logState) ready(f *holdfastv1.CheckpointReady, state hosting.OperatorSt
 	if e := x.putInFlight(r); e != nil {
 		r.Handles, r.Declined = nil, e
 	}
-	x.proposeFrame(f.Seq, &internalv1.Command{Command: &internalv1.Command_Ready{Ready: r}})
-	crashpoint.Hit(crashpoint.AckSent)
+	propose := func() {
+		x.proposeFrame(f.Seq, &internalv1.Command{Command: &internalv1.Command_Ready{Ready: r}})
+		crashpoint.Hit(crashpoint.AckSent)
+	}
+	if !x.hold.mayLeaveUnfinished(f.CheckpointId) {
+		propose()
+		return
+	}
+	x.afterFlushes(func() {
+		r.Totals = x.lastTotals(r.Totals)
+		propose()
+	})
+}
+
+// afterFlushes calls `propose` with mu held, once this node has applied the earlier frames, or else before the next frame.
+func (x *logState) afterFlushes(propose func()) {
+	x.proposeDelayed()
+	x.delayed = propose
+	token, earlier := x.hold.token, &getCall{ctx: x.hold.ctx, atLeast: x.hold.ackedAt, after: x.newest}
+	go func() {
+		x.gets.reached(earlier) // if a frame was lost, the log refuses the delayed one too
+		x.mu.Lock()
+		defer x.mu.Unlock()
+		if x.has(token) {
+			x.proposeDelayed()
+		}
+	}()
+}
+
+func (x *logState) proposeDelayed() {
+	if propose := x.delayed; propose != nil {
+		x.delayed = nil
+		propose()
+	}
+}
+
+// lastTotals adds notices about what the end of the input leaves in the state.
+func (x *logState) lastTotals(totals []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	h := &x.hold
+	var notices []*holdfastv1.OperatorTotals
+	_ = x.readLog(h.subtask, h.token, func(st keyed.Subtask, _ *keyedstate.SpaceConfig) error { // if the attempt is gone, the log refuses the frame too
+		notices = countUnfinished(h.unfinished, st, h.index)
+		return nil
+	})
+	return x.withUnfinished(h.token, totals, notices)
 }
 
 func (x *logState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePart) {
-	if h := &x.hold; len(h.unfinished) > 0 {
-		var notices []*holdfastv1.OperatorTotals
-		_ = x.readLog(h.subtask, f.FencingToken, func(st keyed.Subtask, _ *keyedstate.SpaceConfig) error { // ignore the error: if the attempt is gone, the log refuses the frame too
-			notices = countUnfinished(h.unfinished, st, h.index)
-			return nil
-		})
-		x.reportUnfinished(f, notices)
-	}
+	f.Totals = x.lastTotals(f.Totals)
 	end := &internalv1.Finish{
 		SubtaskId: x.hold.subtask, FencingToken: f.FencingToken, Seq: f.Seq, Positions: f.Positions, TimeMs: x.node.Now().UnixMilli(),
 		Handles: inlineHandles(state), Totals: f.Totals,
@@ -93,6 +131,7 @@ func (x *logState) finish(f *holdfastv1.Finished, state hosting.OperatorStatePar
 
 // proposeFrame puts a frame with a seq into the log, in the order of the stream, and answers the frame.
 func (x *logState) proposeFrame(seq uint64, c *internalv1.Command) {
+	x.proposeDelayed()
 	b, err := proto.Marshal(c)
 	if err != nil {
 		x.fail(failure.FromStore(err))
@@ -145,6 +184,9 @@ func (x *logState) get(g *holdfastv1.Get) {
 				return err
 			})
 			return due, err
+		},
+		scan: func(visit func(scanner) error) error {
+			return log(func(st keyed.Subtask, _ *keyedstate.SpaceConfig) error { return visit(st) })
 		},
 		failed: func(err error) { x.fail(badGet(g, err)) },
 	}

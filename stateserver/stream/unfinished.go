@@ -15,7 +15,7 @@ type scanner interface {
 	Scan(stateID uint32, after keyedstate.Cursor, limit, maxBytes int) (page keyedstate.Page, next keyedstate.Cursor, done bool, err error)
 }
 
-// `unfinished` describes a state whose entries are not emitted at the end of the input.
+// `unfinished` describes a state whose entries are not emitted at the end of the input, or by a drain.
 type unfinished struct {
 	state    uint32
 	operator string
@@ -72,13 +72,18 @@ func countEntries(st scanner, state uint32) (n int) {
 	}
 }
 
-// reportUnfinished adds notices to the last totals of an attempt. The caller holds mu.
-func (x *session) reportUnfinished(f *holdfastv1.Finished, notices []*holdfastv1.OperatorTotals) {
-	if len(notices) == 0 || !x.has(f.FencingToken) {
-		return
+// withUnfinished adds notices to the last totals of an attempt. The caller holds mu.
+func (x *session) withUnfinished(token uint64, totals, notices []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
+	if len(notices) == 0 || !x.has(token) {
+		return totals
 	}
 	for _, t := range notices {
 		x.notify(t.OperatorUid, t.Notices[0].Kind, t.Notices[0].Text)
 	}
-	f.Totals = x.totals(f.Totals)
+	return x.totals(totals)
+}
+
+// mayLeaveUnfinished reports whether a checkpoint drains the job, and the attempt has states that a drain does not emit.
+func (h *held) mayLeaveUnfinished(checkpoint uint64) bool {
+	return len(h.unfinished) > 0 && h.barriers.newest.checkpoint == checkpoint && h.barriers.newest.drains
 }

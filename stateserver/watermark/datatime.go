@@ -30,7 +30,7 @@ func (d *dataTime) delivered(input int, now time.Time) {
 func (d *dataTime) move(l *Least) {
 	if l.now.Time == End {
 		least, _ := l.endedAt()
-		d.at = max(d.at, least)
+		d.at = max(d.at, min(least, l.drainedAt(Mark.DataTime)))
 		return
 	}
 	newest := None
@@ -54,6 +54,6 @@ func (d *dataTime) move(l *Least) {
 		least = min(least, l.joinsEndedAt())
 	}
 	if held {
-		d.at = max(d.at, least)
+		d.at = max(d.at, min(least, l.drainedAt(Mark.JoinDataTime)))
 	}
 }

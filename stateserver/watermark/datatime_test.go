@@ -112,9 +112,26 @@ func TestDataTime_StaysWhereTheInputHasEnded(t *testing.T) {
 		l.Set(i, Mark{Time: End}) // the end of the sender's records follows
 	}
 	wantTimes(t, "where senders meet", l.Mark(), End, ms(noon)-6001)
+}
 
-	s.Drain()
-	wantTimes(t, "after a drain", s.Mark(noon), End, End)
+// Rule U11.
+func TestDataTime_StaysWhereADrainFindsIt(t *testing.T) {
+	drained := func(keeps bool) Mark {
+		s := sourceWith(byDefault, 1)
+		s.told(0, ms(noon), true, noon)
+		s.Mark(noon)
+		s.Drain(keeps)
+		return s.Mark(noon)
+	}
+	wantTimes(t, "in a job that keeps nothing", drained(false), End, End)
+	for _, role := range []Role{Stream, VersionedTable} {
+		l := leastOf(Input{Role: role}, Input{})
+		l.Set(0, drained(true))
+		l.Set(1, Mark{Time: ms(noon)})
+		wantTimes(t, "before the faster sender is drained", l.Mark(), ms(noon), ms(noon)-5001)
+		l.Set(1, Ended(ms(noon)))
+		wantTimes(t, "at the end", l.Mark(), End, ms(noon)-5001)
+	}
 }
 
 // Rule U9.

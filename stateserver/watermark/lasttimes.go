@@ -73,7 +73,9 @@ func (l *Least) withLastTimes(m Mark) Mark {
 			m.newest = known(max(m.Newest(), in.Newest()))
 		}
 	}
-	if data := l.joinsEndedAt(); m.DataTime() == End && data != End {
+	drained := l.drainedAt(Mark.JoinDataTime)
+	m.Drained = m.Time == End && drained != End
+	if data := min(l.joinsEndedAt(), drained); m.DataTime() == End && data != End {
 		m.joinData = optional{data, true}
 	}
 	return m
@@ -85,6 +87,17 @@ func (l *Least) joinsEndedAt() int64 {
 	for i, in := range l.inputs {
 		if in.Time == End && l.kinds[i].Role == Stream {
 			least = min(least, in.JoinDataTime())
+		}
+	}
+	return least
+}
+
+// drainedAt returns the earliest time of the drained inputs that hold data time, or End.
+func (l *Least) drainedAt(timeOf func(Mark) int64) int64 {
+	least := End
+	for i, in := range l.inputs {
+		if in.Drained && l.kinds[i].Role != PlainTable {
+			least = min(least, timeOf(in))
 		}
 	}
 	return least

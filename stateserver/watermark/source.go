@@ -28,8 +28,9 @@ type Strategy struct {
 // strict.
 const mostAhead = 24 * time.Hour
 
-// `pace` is how often time is recomputed while it advances with the clock.
-const pace = 500 * time.Millisecond
+// `pace` is how often time is recomputed while it advances with the clock. Each step wakes every subtask downstream, so in a long silence
+// the steps grow to one part in paceParts of that silence, up to slowestPace.
+const pace, slowestPace, paceParts = 500 * time.Millisecond, 5 * time.Second, 10
 
 // Source computes the watermark of a source subtask from the progress of its splits.
 type Source struct {
@@ -170,8 +171,18 @@ func (s *Source) Last(now time.Time) {
 	s.end = new(Ended(max(data, s.least.Mark().DataTime())))
 }
 
-// Drain advances both the watermark and data time to the end of time.
-func (s *Source) Drain() { s.end = new(Ended(End)) }
+// Drain advances the watermark to the end of time. With `keeps`, data time stays where it is, because a later run reads the remaining
+// records (rule U11). Otherwise it ends too.
+func (s *Source) Drain(keeps bool) {
+	if s.end != nil {
+		return
+	}
+	s.end = new(Ended(End))
+	if m := s.least.Mark(); keeps && s.strategy.MaxIdleLag > 0 && len(s.splits) > 0 && !m.Vacant {
+		s.end = new(Ended(m.DataTime()))
+		s.end.Drained = true
+	}
+}
 
 // Mark returns the current event time.
 func (s *Source) Mark(now time.Time) Mark { return s.withNewest(s.mark(now)) }
@@ -243,7 +254,7 @@ func (s *Source) Next(now time.Time) (wait time.Duration) {
 		case still < quiet:
 			soon(quiet - still)
 		default:
-			soon(pace)
+			soon(min(max(pace, still/paceParts), slowestPace))
 		}
 	}
 	return wait

@@ -28,6 +28,8 @@ type Mark struct {
 	Loading bool
 	// TablesEnded is set in the mark for an as-of join whose table has delivered its last record.
 	TablesEnded bool
+	// Drained is set at the end of time if a drain has caused it. The input still holds data time, since a later run continues it.
+	Drained bool
 	// `lags` is set if data time is earlier than Time. `data` then holds the data time.
 	lags bool
 	data int64

@@ -1,5 +1,5 @@
 # Licensed under the Apache License, Version 2.0; see LICENSE.
-"""Rules U7 to U10: the end of a listing, the end of a run, and the end of a partition of files.
+"""Rules U7 to U11: the end of a listing, the end of a run, and the end of a partition of files.
 
 Each time is a window of its own. A time t as watermark or data time means that all windows before t are complete.
 """
@@ -153,6 +153,42 @@ class JoinRuns:
         return s.runs == self.RUNS
 
     def judged(self, s: JoinRun, name: str) -> bool:
+        return True
+
+
+class Draining(NamedTuple):
+    newest: tuple   # the time of each sender's newest record
+    drained: tuple  # whether each sender has reached the end of time
+    data: int
+
+
+class Drains:
+    """Two senders have records in order. A drain reaches one after the other, and then the job runs again."""
+    checks = ('reaches_newest',)
+    stuck = {'reaches_newest': 'data time never reaches the newest records'}
+
+    def __init__(self, mutation: Optional[str]) -> None:
+        self.mutation = mutation
+
+    def initial(self) -> Draining:
+        return Draining((0, 0), (False, False), NONE)
+
+    def succ(self, s: Draining) -> Iterator[tuple[str, bool, Draining]]:
+        running = [i for i, drained in enumerate(s.drained) if not drained]
+        for i in running:
+            if s.newest[i] < s.data:
+                raise Violation('a record that comes in order is late after a drain')
+            yield f'sender {i} has a record', True, s._replace(newest=put(s.newest, i, min(s.newest[i] + 1, TIMES - 1)))
+            yield f'sender {i} is drained', True, s._replace(drained=put(s.drained, i, True))
+        holding = [s.newest[i] for i in running] if self.mutation == 'drained_not_holding' else s.newest
+        yield 'data time moves', True, s._replace(data=max(s.data, min(holding, default=NONE)))
+        if not running:
+            yield 'the job runs again', True, s._replace(drained=(False, False))
+
+    def reaches_newest(self, s: Draining) -> bool:
+        return s.data == TIMES - 1
+
+    def judged(self, s: Draining, name: str) -> bool:
         return True
 
 

@@ -15,7 +15,7 @@ import sys
 sys.dont_write_bytecode = True
 
 from runner import Runner
-from time_ends import JoinRuns, Listings, Marker, Runs
+from time_ends import Drains, JoinRuns, Listings, Marker, Runs
 from time_idleness import Idleness
 from time_jump import Jump
 from time_table import Table
@@ -38,6 +38,7 @@ CONFIGS = {
     'empty-split': (Windows, dict(splits=((0, 1), (0,)), empty=True), 'a split is idle before its first record; one restart'),
     'listings': (Listings, {}, 'a watched directory whose files overlap in time; one restart'),
     'runs': (Runs, {}, 'a bounded job that upserts counts runs three times'),
+    'drains': (Drains, {}, 'a job with two senders is drained, and runs again'),
     'join-runs': (JoinRuns, {}, 'a bounded job with an as-of join into files runs three times'),
     'marker': (Marker, {}, 'a join holds rows before a file sink that writes _SUCCESS'),
 }
@@ -77,6 +78,7 @@ MUTATIONS = {
     'marker_by_watermark': ('marker', 'U9: the watermark completes a partition of files'),
     'marker_ignores_join': ('marker', 'U9: a partition is completed while a join holds one of its rows'),
     'end_drops_rows': ('join-runs', 'U10: the end of the input discards all rows but the newest'),
+    'drained_not_holding': ('drains', 'U11: a sender moves data time after a slower one was drained'),
     'ended_not_holding': ('join-runs', 'U10: the table moves data time after the stream has ended'),
 }
 

@@ -1266,7 +1266,9 @@ type OperatorStream struct {
 	// Set while the attempt of the stream restores its state or uploads it.
 	Transfer *StreamTransfer `protobuf:"bytes,50,opt,name=transfer,proto3" json:"transfer,omitempty"`
 	// Hello.process, completed.
-	Process       *v1.Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
+	Process *v1.Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
+	// The token of the stream's attempt if a completed checkpoint has all its work, and it has long had none. Otherwise 0.
+	RestingToken  uint64 `protobuf:"varint,81,opt,name=resting_token,json=restingToken,proto3" json:"resting_token,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1439,6 +1441,13 @@ func (x *OperatorStream) GetProcess() *v1.Process {
 		return x.Process
 	}
 	return nil
+}
+
+func (x *OperatorStream) GetRestingToken() uint64 {
+	if x != nil {
+		return x.RestingToken
+	}
+	return 0
 }
 
 // StreamTransfer is the progress of an attempt's restore or upload.
@@ -3210,7 +3219,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x120\n" +
 	"\x06record\x18\x03 \x01(\v2\x18.holdfast.v1.RecordPlaceR\x06record\x12\x17\n" +
-	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\x9f\x06\n" +
+	"\aheld_ms\x18\x04 \x01(\x04R\x06heldMs\"\xc4\x06\n" +
 	"\x0eOperatorStream\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x15\n" +
@@ -3238,7 +3247,8 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\talignment\x18( \x01(\v2%.holdfast.internal.v1.StreamAlignmentR\talignment\x12\x14\n" +
 	"\x05agent\x18< \x01(\tR\x05agent\x12@\n" +
 	"\btransfer\x182 \x01(\v2$.holdfast.internal.v1.StreamTransferR\btransfer\x12.\n" +
-	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocessB\r\n" +
+	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocess\x12#\n" +
+	"\rresting_token\x18Q \x01(\x04R\frestingTokenB\r\n" +
 	"\v_task_slots\"\x83\x01\n" +
 	"\x0eStreamTransfer\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x14\n" +

@@ -22,8 +22,8 @@ func (a *Commands) Resume() *cobra.Command {
 		Long: `A job is SUSPENDED if it cannot continue without losing data. Once you have fixed the cause,
 this command resumes the job from where it stopped. --accept-gap accepts the loss: records
 that the source no longer has are skipped, subtasks without checkpoints whose host is gone
-start from empty state, and a co-partitioned job continues although keys are in other
-partitions than it reads.`,
+start from empty state, a co-partitioned job continues although keys are in other partitions
+than it reads, and windows that an earlier run has closed overwrite their rows.`,
 		Example:           "  holdfast resume CheckpointExample\n  holdfast resume CheckpointExample --accept-gap",
 		ValidArgsFunction: a.CompleteJobs(core.Suspended, nil),
 	}

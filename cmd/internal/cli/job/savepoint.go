@@ -213,7 +213,10 @@ func (a *Commands) Stop() *cobra.Command {
 savepoint is written. If it cannot be written the job continues.
 
 With --drain, event time advances to its end before the savepoint, so all pending event-time
-timers and windows fire. Do not continue a job from such a savepoint.`,
+timers and windows fire. That needs running workers. Windows by count or processing time do
+not fire, and the command names them. A later run continues the windows whose results go only
+to upsert tables. If the job has other windows, or timers, a later run needs --fresh or
+--from-savepoint.`,
 		Example:           "  holdfast stop CheckpointExample\n  holdfast stop CheckpointExample --savepoint-path hdfs://namenode:8020/savepoints",
 		ValidArgsFunction: a.CompleteJobs(core.NotEnded, nil),
 	}
@@ -244,10 +247,35 @@ func (a *Commands) stopJob(ctx context.Context, r *holdfastv1.StopRequest) error
 		v.Status = "CANCELED"
 	}
 	a.noteUnpublished(ctx, &v)
+	if r.GetDrain() {
+		a.noteUndrained(ctx, &v)
+	}
 	return a.Print(v, func(w io.Writer) error {
 		_, err := fmt.Fprintf(w, "%s is %s; savepoint of checkpoint %d: %s\n", v.Job, a.Style.Word(v.Status), v.CheckpointID, v.Path)
 		return err
 	})
+}
+
+// noteUndrained names the windows and timers that a drain has left in the savepoint.
+func (a *Commands) noteUndrained(ctx context.Context, v *savepointView) {
+	if v.CheckpointAgeMs > 0 {
+		a.Note("nothing was drained, because that needs running workers")
+		return
+	}
+	err := a.WithCluster("asking for the job", func(c *connect.Cluster) error {
+		d, err := jobs.Describe(ctx, c, v.Job)
+		for _, t := range d.GetTotals() {
+			for _, n := range t.GetNotices() {
+				if n.GetKind() == "unfinished" {
+					a.Note("not drained: %s", n.GetText())
+				}
+			}
+		}
+		return err
+	})
+	if err != nil {
+		a.Note("whether the drain has left windows unwritten is not known: %v", err)
+	}
 }
 
 // Cancel returns `holdfast cancel`.
