@@ -193,7 +193,7 @@ instructions: ## count instructions and allocations of the record path, and writ
 ##@ Long runs
 
 .PHONY: generated
-generated: ## generated jobs from SEED on, for GENERATED_TIME in each of four tests
+generated: ## generated jobs from SEED on, for GENERATED_TIME in each of five tests
 	go test ./integration/generated -timeout=0 -count=1 -v -run='^TestGenerated_' -for=$(GENERATED_TIME) -seed=$(or $(SEED),$$(date +%s)) $(TEST_ARGS)
 
 .PHONY: chaos crashpoints releases languages matrix restores large-state large-files many-keys conformance-planted
@@ -293,6 +293,10 @@ bench-postgres-source: postgres ## the reader of the PostgreSQL source beside De
 .PHONY: bench-sql
 bench-sql: postgres ## SQL's latency and growth, Nexmark beside Flink (FLINK_LIB), and TPC-H (TPCH_DIR) beside a refresh: an hour
 	HOLDFAST_TEST_PATIENCE=10m go test ./integration/e2e/sql -v -run='^$$' -bench=. -benchtime=1x -timeout=2h -sql.tpch='$(TPCH_DIR)' $(TEST_ARGS)
+
+.PHONY: bench-languages
+bench-languages: ## failover, and the cost of an idle and of a restored job, in each language: a quarter of an hour
+	go test ./integration/generated -run='^$$' -bench=. -benchtime=1x -timeout=1h $(TEST_ARGS)
 
 .PHONY: bench-backlog
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes

@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-suites=(flink python sql-nexmark connectors failover publish recovery jobs sql tpch large-state)
+suites=(flink python sql-nexmark connectors failover publish recovery languages jobs sql tpch large-state)
 commit=$(git rev-parse --short=8 HEAD)
 results=$PWD/build/figures/$commit
 
@@ -69,6 +69,7 @@ measure() {
     failover) at_once bin/holdfast bench failover --kills 30 ;;
     publish) at_once scripts/bench-kafka.sh publish --rounds 3 --duration 10s ;;
     recovery) at_once scripts/bench-kafka.sh recovery --kills 3 ;;
+    languages) go_benchmarks bench-languages ;;
     jobs) at_once bin/holdfast bench jobs --jobs 500 ;;
     sql) go_benchmarks bench-sql "-bench='Latency|Growth'" ;;
     # These include the best and the worst queries of a run of all.

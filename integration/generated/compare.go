@@ -83,7 +83,7 @@ func depth(j job.Job, n job.Node) (most int) {
 // Traits names what a case uses, for choosing cases and for counting what a run has covered.
 func Traits(c job.Case) []string {
 	has := map[string]bool{
-		"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1, "table": c.Job.Table,
+		"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1, "table": c.Job.Table, "latest": c.Job.Latest,
 		fmt.Sprint("version-", c.Job.Version): c.Job.Version > 0, "no-shortcuts": c.Job.NoShortcuts, "small-copy": c.Job.WorkingCopy > 0,
 		"small-state": c.Job.StateLimit > 0, "few-key-groups": c.Job.KeyGroups > 0, "large-values": c.Job.Padding > 0,
 	}
@@ -107,6 +107,7 @@ func Traits(c job.Case) []string {
 	}
 	for _, round := range c.Rounds {
 		has[string(round.Event)] = round.Event != ""
+		has["drain-for-good"] = round.Event == job.Drain && !keepsWindows(c.Job)
 		has["pause"] = has["pause"] || round.Pause > 0
 	}
 	maps.DeleteFunc(has, func(_ string, applies bool) bool { return !applies })

@@ -20,21 +20,29 @@ type deployment struct {
 
 	mu sync.Mutex
 	// shared has the process of each language that runs all cases without a history.
-	shared map[string]*interpreter
+	shared map[launch]*interpreter
 	// spare has the processes of each language that no case uses now.
-	spare map[string]chan *interpreter
+	spare map[launch]chan *interpreter
 }
+
+// launch says how an interpreter is started.
+type launch struct{ language, submission string }
+
+// submissions has an id for each run of a case. A stopped job needs a new one to run again, such as `holdfast run` gives it.
+var submissions = [...]string{"", "second", "third", "fourth", "fifth", "sixth"}
 
 // mostSpare is how many unused processes a deployment keeps for each language.
 const mostSpare = 4
 
 // deploy starts a cluster that stays at a version, or with 0 reaches the newest.
 func (r *Rig) deploy(nodes, version int) *deployment {
-	d := &deployment{rig: r, shared: map[string]*interpreter{}, spare: map[string]chan *interpreter{}}
+	d := &deployment{rig: r, shared: map[launch]*interpreter{}, spare: map[launch]chan *interpreter{}}
 	for language := range r.commands {
-		d.spare[language] = make(chan *interpreter, mostSpare)
+		for _, submission := range submissions {
+			d.spare[launch{language, submission}] = make(chan *interpreter, mostSpare)
+		}
 	}
-	d.cluster = harness.InProcess(r.t, harness.Options{Size: nodes, Tune: func(_ harness.Node, cfg *daemon.Config) {
+	d.cluster = harness.InProcess(r.t, harness.Options{Size: nodes, KeepState: r.Patience, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.MaxClusterVersion = uint64(version)
 		cfg.Connector.AllowNoLogin = true
 		// The machine is always busy, and nothing but a case's history is to end an attempt.
@@ -63,12 +71,12 @@ func (r *Rig) deploy(nodes, version int) *deployment {
 func (d *deployment) newRelease() string { return fmt.Sprint("v", d.rig.names.Add(1)) }
 
 // start starts an interpreter whose jobs are of a release. Its log is beside those of the nodes.
-func (d *deployment) start(language, release string) (*interpreter, error) {
-	env := append(d.cluster.ClientEnv(), "HOLDFAST_RELEASE="+release,
+func (d *deployment) start(l launch, release string) (*interpreter, error) {
+	env := append(d.cluster.ClientEnv(), "HOLDFAST_RELEASE="+release, "HOLDFAST_SUBMISSION_ID="+l.submission,
 		"HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 h", "HOLDFAST_RESTART_STRATEGY_TYPE=fixed-delay",
 		"HOLDFAST_RESTART_STRATEGY_FIXED_DELAY_ATTEMPTS=1000", "HOLDFAST_RESTART_STRATEGY_FIXED_DELAY_DELAY=50 ms",
 		"HOLDFAST_EXECUTION_RECORD_ERRORS_TOLERABLE_IN_A_ROW=100000", "HOLDFAST_EXECUTION_RECORD_ERRORS_TOLERABLE_SHARE=1")
-	p, err := startInterpreter(d.rig.commands[language], env, d.logFile(language+"-"+release))
+	p, err := startInterpreter(d.rig.commands[l.language], env, d.logFile(l.language+"-"+release))
 	if err == nil {
 		p.release = release
 	}
@@ -76,19 +84,19 @@ func (d *deployment) start(language, release string) (*interpreter, error) {
 }
 
 // borrow returns a process that runs no job, of a release that no other has. Starting one costs more than a whole case.
-func (d *deployment) borrow(language string) (*interpreter, error) {
+func (d *deployment) borrow(l launch) (*interpreter, error) {
 	select {
-	case p := <-d.spare[language]:
+	case p := <-d.spare[l]:
 		return p, nil
 	default:
-		return d.start(language, d.newRelease())
+		return d.start(l, d.newRelease())
 	}
 }
 
 // giveBack keeps a process whose job has ended for another case, if there is room.
-func (d *deployment) giveBack(language string, p *interpreter) {
+func (d *deployment) giveBack(l launch, p *interpreter) {
 	select {
-	case d.spare[language] <- p:
+	case d.spare[l] <- p:
 	default:
 		p.kill()
 	}
@@ -101,19 +109,19 @@ func (d *deployment) logFile(name string) string {
 }
 
 // sharedInterpreter returns the long-lived process of a language, and replaces it if it has ended.
-func (d *deployment) sharedInterpreter(language string) (*interpreter, error) {
+func (d *deployment) sharedInterpreter(l launch) (*interpreter, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if p := d.shared[language]; p != nil {
+	if p := d.shared[l]; p != nil {
 		select {
 		case <-p.ended:
 		default:
 			return p, nil
 		}
 	}
-	p, err := d.start(language, "shared")
+	p, err := d.start(l, "shared")
 	if err == nil {
-		d.shared[language] = p
+		d.shared[l] = p
 	}
 	return p, err
 }

@@ -45,6 +45,17 @@ func TestGenerateChain_HasEveryTrait(t *testing.T) {
 	}
 }
 
+func TestGenerateEnding_HasEveryTrait(t *testing.T) {
+	missing := strings.Fields(`drain drain-down drain-for-good final finish kill latest parallel results-as-rows stop tableJoin`)
+	for seed := uint64(0); seed < 200 && len(missing) > 0; seed++ {
+		traits := Traits(GenerateEnding(seed))
+		missing = slices.DeleteFunc(missing, func(trait string) bool { return slices.Contains(traits, trait) })
+	}
+	if len(missing) > 0 {
+		t.Errorf("none of 200 cases has %v", missing)
+	}
+}
+
 func TestShrink_LeavesWhatTheFailureNeeds(t *testing.T) {
 	// As if a window failed whenever it drops an item.
 	drops := func(c job.Case) bool {

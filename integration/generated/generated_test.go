@@ -60,6 +60,13 @@ func TestGenerated_Chains(t *testing.T) {
 	explore(t, s, chain, NewRig(t, 1, words(*languages)...).WithPostgres().Run)
 }
 
+// TestGenerated_Endings runs jobs that are drained, stopped, finished or killed, and then run again, on one node.
+func TestGenerated_Endings(t *testing.T) {
+	s := byFlags()
+	s.atATime *= 2
+	explore(t, s, GenerateEnding, NewRig(t, 1, words(*languages)...).WithPostgres().Run)
+}
+
 // chain returns a case of TestGenerated_Chains. One in three has a history, since each start of a program costs more than a whole job.
 func chain(seed uint64) job.Case { return GenerateChain(seed, seed%3 == 0) }
 

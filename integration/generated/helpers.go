@@ -44,7 +44,7 @@ func (r *Rig) RunHelper(c job.Case, language string) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	p, err := r.deployments[0]().sharedInterpreter(language)
+	p, err := r.deployments[0]().sharedInterpreter(launch{language: language})
 	if err != nil {
 		return []string{err.Error()}
 	}

@@ -126,8 +126,11 @@ func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []strin
 		expect("late records at "+n.ID, of[n.ID].GetLate(), x.want.Late[n.ID])
 		expect("records in the late output of "+n.ID, of[n.ID].GetLateEmitted(), x.want.LateEmitted[n.ID])
 		if n.Kind == job.Source {
-			ticks := slices.DeleteFunc(x.endTicks(), func(r job.Record) bool { return r.Source != n.ID })
-			expect("records read by "+n.ID, of[n.ID].GetRecordsIn(), x.want.Read[n.ID]+int64(len(ticks)))
+			var written int64
+			for _, records := range x.written[x.topic(n.ID)] {
+				written += records
+			}
+			expect("records read by "+n.ID, of[n.ID].GetRecordsIn(), written)
 		}
 	}
 	return problems

@@ -22,7 +22,9 @@ func (in *inspection) checkRevisions(n job.Node, from stream) error {
 		return errors.New("it is left open whether the lateness of one input makes room for stragglers of the other")
 	case !j.Provisional(n.ID):
 		return nil
-	case n.Kind == job.TableJoin && in.tableChanges(n):
+	case n.Kind == job.TableJoin && joinsResults(*j, n) && (j.Node(n.In[0]).Kind != job.Source || windowOfRows(*j, n).Count > 0):
+		return errors.New("only values from a source are certain to come after the results of a window")
+	case n.Kind == job.TableJoin && !joinsResults(*j, n) && in.tableChanges(n):
 		return errors.New("which row a result meets depends on when the result is emitted")
 	case n.Fails > 0 && !n.Once:
 		return errors.New("how often it fails depends on how often results change")

@@ -23,7 +23,7 @@ func Check(c job.Case) error {
 		}
 	}
 	for i, round := range c.Rounds {
-		if err := in.checkRound(i, round); err != nil {
+		if err := errors.Join(in.checkRound(i, round), in.checkEnding(i, round)); err != nil {
 			return fmt.Errorf("round %d: %w", i, err)
 		}
 	}
@@ -128,9 +128,9 @@ func inspect(c job.Case) (*inspection, error) {
 	return in, nil
 }
 
-// joinsResults reports whether a node is an as-of join whose rows are the results of a window, or some of them.
+// joinsResults reports whether a node is a join with a table whose rows are the results of a window, or some of them.
 func joinsResults(j job.Job, n job.Node) bool {
-	return n.Kind == job.AsOfJoin && windowOfRows(j, n) != nil
+	return (n.Kind == job.AsOfJoin || n.Kind == job.TableJoin) && windowOfRows(j, n) != nil
 }
 
 // windowOfRows returns the window whose results are the rows of a join, or nil.
@@ -157,7 +157,7 @@ func (in *inspection) tableChanges(join job.Node) bool {
 func tablesOf(j job.Job) map[string]job.Kind {
 	tables := map[string]job.Kind{}
 	for _, n := range slices.Backward(j.Nodes) {
-		if n.Kind == job.TableJoin || n.Kind == job.AsOfJoin && !joinsResults(j, n) {
+		if (n.Kind == job.TableJoin || n.Kind == job.AsOfJoin) && !joinsResults(j, n) {
 			tables[n.In[1]] = n.Kind
 		} else if tables[n.ID] != "" && len(n.In) > 0 {
 			tables[n.In[0]] = tables[n.ID]
@@ -194,7 +194,7 @@ func (in *inspection) output(n job.Node, from stream) stream {
 		out.timed = from.timed && from.ordered
 	case job.Final, job.Async:
 		out.alone = false
-		out.ordered = from.ordered && !in.Job.MayBeProvisional(n.In[0]) // their provisional values wait in the subtask of their origin
+		out.ordered = from.ordered && !in.Job.MayBeProvisional(n.In[0]) // before version 13, provisional values wait in the subtask of their origin
 	case job.Distinct:
 		out = stream{ordered: true, timed: true}
 	case job.Rekey, job.Rebalance:

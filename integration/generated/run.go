@@ -21,14 +21,18 @@ type run struct {
 	*Rig
 	*deployment
 	job.Case
-	language string
-	want     reference.Outcome
-	request  job.Request
+	launch
+	want    reference.Outcome
+	request job.Request
 	// written counts the records of each partition, by topic.
 	written  map[string][]int64
 	progress progress
 	// violations are the messages of the invariants that the job has broken.
 	violations []string
+	// refused is set if the case has ended with a drain that no run can continue.
+	refused bool
+	// reruns counts how often the program has run again after the end of its job.
+	reruns int
 
 	// own is the process of a case with a history, and ended gets the end of its job.
 	own   *interpreter
@@ -41,8 +45,8 @@ func (r *Rig) Run(c job.Case, language string) (problems []string) {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	x := &run{Rig: r, deployment: r.deployments[c.Job.Version](), Case: c, language: language, want: want, written: map[string][]int64{}}
-	x.request = job.Request{Name: r.name(language), Job: c.Job, Brokers: r.brokers(), Ends: map[string][]int64{}}
+	x := &run{Rig: r, deployment: r.deployments[c.Job.Version](), Case: c, launch: launch{language: language}, want: want, written: map[string][]int64{}}
+	x.request = job.Request{Name: r.name(language), Job: c.Job, Brokers: r.brokers()}
 	if c.Job.NoShortcuts {
 		x.request.Name += noShortcuts
 	}
@@ -50,39 +54,29 @@ func (r *Rig) Run(c job.Case, language string) (problems []string) {
 	if err := x.play(); err != nil {
 		return []string{fmt.Sprint(err, x.condition())}
 	}
-	if x.own != nil {
-		x.giveBack(language, x.own)
-		x.own = nil
-	}
+	x.releaseProcess()
 	return x.judge()
 }
 
-func (x *run) topic(suffix string) string { return x.request.Name + "-" + suffix }
-
-// endTicks returns the records that come after the last round. No partition ends before them, since the watermark of a source
-// with ended partitions depends on which subtask has them.
-func (x *run) endTicks() (ticks []job.Record) {
-	for _, n := range x.Job.Nodes {
-		for p := 0; p < n.Partitions && len(x.Rounds) > 1; p++ {
-			ticks = append(ticks, job.Record{Source: n.ID, Partition: p})
-		}
+// releaseProcess gives the process of a job that has ended to other cases.
+func (x *run) releaseProcess() {
+	if x.own != nil {
+		x.giveBack(x.launch, x.own)
+		x.own = nil
 	}
-	return ticks
 }
+
+func (x *run) topic(suffix string) string { return x.request.Name + "-" + suffix }
 
 func (x *run) createTopics() error {
 	errs := []error{x.kafka.CreateTopic(x.topic("out"), 1, nil), x.kafka.CreateTopic(x.topic("letters"), 1, nil)}
 	for _, n := range x.Job.Nodes {
 		if n.Kind == job.Source {
 			errs = append(errs, x.kafka.CreateTopic(x.topic(n.ID), int32(n.Partitions), nil))
-			x.request.Ends[n.ID], x.written[x.topic(n.ID)] = make([]int64, n.Partitions), make([]int64, n.Partitions)
+			x.written[x.topic(n.ID)] = make([]int64, n.Partitions)
 		}
 	}
-	for _, round := range append(slices.Clone(x.Rounds), job.Round{Records: x.endTicks()}) {
-		for _, r := range round.Records {
-			x.request.Ends[r.Source][r.Partition]++
-		}
-	}
+	x.setEnds(0)
 	return errors.Join(errs...)
 }
 
@@ -95,21 +89,20 @@ func (x *run) play() error {
 	}
 	for i, round := range x.Rounds {
 		if i > 0 {
-			if err := x.playRound(round); err != nil {
+			if err := x.playRound(i, round); err != nil {
 				return fmt.Errorf("round %d: %w", i, err)
 			}
 		}
-		if len(x.Rounds) > 1 {
+		if len(x.Rounds) > 1 && !x.refused {
 			if err := x.settle(i); err != nil {
 				return fmt.Errorf("round %d: %w", i, err)
 			}
 		}
 	}
-	if err := x.write(x.endTicks()); err != nil {
-		return err
-	}
-	if err := x.awaitEnd(); err != nil {
-		return err
+	if !x.refused {
+		if err := x.finish(len(x.Rounds)); err != nil {
+			return err
+		}
 	}
 	return x.await("the output is not published", func(d *holdfastv1.JobDescription) bool {
 		return !slices.ContainsFunc(d.GetSinks(), func(s *holdfastv1.SinkDescription) bool { return s.GetUnits() > 0 })
@@ -120,15 +113,19 @@ func (x *run) awaitEnd() error {
 	for begin := time.Now(); x.keepsWaiting(begin); x.watch() {
 		select {
 		case reply := <-x.ended:
-			x.ended = nil
-			if reply.Error != "" {
-				return fmt.Errorf("the program failed: %s", reply.Error)
-			}
-			return nil
+			return x.noteEnd(reply)
 		case <-time.After(suspicious):
 		}
 	}
 	return errors.New("the job does not finish")
+}
+
+func (x *run) noteEnd(reply job.Reply) error {
+	x.ended = nil
+	if reply.Error != "" {
+		return fmt.Errorf("the program failed: %s", reply.Error)
+	}
+	return nil
 }
 
 // suspicious is how long a case waits for something before it watches its job.
@@ -154,13 +151,17 @@ func (x *run) watch() {
 	}
 }
 
-func (x *run) playRound(round job.Round) error {
+func (x *run) playRound(i int, round job.Round) error {
 	wait := time.Duration(round.Wait) * time.Millisecond
 	time.Sleep(time.Duration(round.Pause) * time.Millisecond)
 	var err error
 	switch round.Event {
 	case job.Down:
 		x.own.kill()
+	case job.DrainDown:
+		err = x.drainWithoutWorker()
+	case job.Finish:
+		err = x.finish(i)
 	case job.Change:
 		x.request.Job = x.Job.With(*round.Node)
 		err = x.takeOver()
@@ -175,7 +176,14 @@ func (x *run) playRound(round job.Round) error {
 		time.Sleep(wait)
 	}
 	switch round.Event {
-	case job.Kill, job.Down:
+	case job.Stop, job.Drain:
+		if err := x.stop(round.Event == job.Drain); err != nil {
+			return err
+		}
+		return x.runAgain(round)
+	case job.Finish:
+		return x.runAgain(round)
+	case job.Kill, job.Down, job.DrainDown:
 		return x.restart()
 	case job.KillNode:
 		x.killNode(len(round.Records))
@@ -207,12 +215,12 @@ func (x *run) write(records []job.Record) error {
 func (x *run) startProgram() (err error) {
 	var p *interpreter
 	if x.language == "python" && x.Job.Hasty || slices.ContainsFunc(x.Rounds, func(r job.Round) bool {
-		return slices.Contains([]job.Event{job.Kill, job.Down, job.Release, job.Change}, r.Event)
+		return slices.Contains([]job.Event{job.Kill, job.Down, job.DrainDown, job.Release, job.Change}, r.Event)
 	}) {
-		p, err = x.borrow(x.language)
+		p, err = x.borrow(x.launch)
 		x.own = p
 	} else {
-		p, err = x.sharedInterpreter(x.language)
+		p, err = x.sharedInterpreter(x.launch)
 	}
 	if err == nil {
 		x.ended = p.send(x.request)
@@ -223,7 +231,7 @@ func (x *run) startProgram() (err error) {
 // restart kills the program, and starts the same release again.
 func (x *run) restart() (err error) {
 	x.own.kill()
-	if x.own, err = x.start(x.language, x.own.release); err == nil {
+	if x.own, err = x.start(x.launch, x.own.release); err == nil {
 		x.ended = x.own.send(x.request)
 	}
 	return err
@@ -244,7 +252,7 @@ func (x *run) takeOver() error {
 
 // offer starts a version that must be refused.
 func (x *run) offer(changed job.Job) error {
-	p, err := x.borrow(x.language)
+	p, err := x.borrow(x.launch)
 	if err != nil {
 		return err
 	}
@@ -265,7 +273,7 @@ func (x *run) offer(changed job.Job) error {
 		}
 	})
 	if strings.Contains(reply.Error, "--allow-drop") {
-		x.giveBack(x.language, p)
+		x.giveBack(x.launch, p)
 		return nil
 	}
 	p.kill()
@@ -353,7 +361,7 @@ func (x *run) trigger(node int) (id uint64) {
 // checkpoint, since the first may have overtaken a watermark on its way to an operator whose uid this test does not know.
 func (x *run) settle(round int) error {
 	needed := 2
-	if x.Job.Hasty && !slices.ContainsFunc(x.Rounds, func(r job.Round) bool { return r.Event == job.Change }) {
+	if x.Job.Hasty && !x.awaitsRows(round) && !slices.ContainsFunc(x.Rounds, func(r job.Round) bool { return r.Event == job.Change }) {
 		needed = 1 // its results depend on no watermark
 	}
 	var id uint64
@@ -403,11 +411,11 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 			}
 		}
 		n, want := x.Job.Node(ack.GetOperatorUid()), x.want.Watermarks[round][ack.GetOperatorUid()]
-		if n == nil || x.Job.Hasty || want == reference.NoTime || !x.needsTime(*n) || n.Kind == job.Source && len(ack.GetPositions()) == 0 {
+		if n == nil || want == reference.NoTime || n.Kind == job.Source && len(ack.GetPositions()) == 0 || !x.needsTime(*n) || x.Job.Hasty && !x.awaitsRows(round) {
 			continue
 		}
 		got := ack.GetTimes().GetWatermarkMs() - job.Origin
-		if got < want || got > want && n.Timed() {
+		if got < want || got > want && n.Timed() && !x.Job.Hasty {
 			return fmt.Sprintf("the watermark of %s is %d, want %d", n.ID, got, want)
 		}
 		if t := ack.GetTimes(); t.PassedWatermarkMs != nil && t.GetPassedWatermarkMs() < t.GetWatermarkMs() {
@@ -420,6 +428,15 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 		}
 	}
 	return ""
+}
+
+// awaitsRows reports whether values may meet the results of a window in a table join after a round. Then even a hasty job must have
+// passed its watermarks on.
+func (x *run) awaitsRows(round int) bool {
+	return slices.ContainsFunc(x.Job.Nodes, func(n job.Node) bool {
+		return n.Kind == job.TableJoin && joinsResults(x.Job, n) && round+1 < len(x.Rounds) &&
+			slices.ContainsFunc(x.Rounds[round+1].Records, func(r job.Record) bool { return r.Source == n.In[0] })
+	})
 }
 
 // waitsForTable reports whether a checkpoint may have values that wait for the table of a join. After the next start they would be joined

@@ -2,6 +2,7 @@ package generated
 
 import (
 	"context"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5"
@@ -30,6 +31,9 @@ func (x *run) createTable() error {
 	table := &job.Table{URL: x.postgres, Name: strings.ReplaceAll(x.request.Name, "-", "_"), Key: []string{"node", "key", "tag"}, Final: x.Job.Withdraws()}
 	if x.Job.Latest {
 		table.Key, table.Final = table.Key[:2], false
+	}
+	if keepsWindows(x.Job) && slices.ContainsFunc(x.Rounds, endsTime) { // with final(), the windows would close
+		table.Final = false
 	}
 	x.request.Table = table
 	_, err := x.query("CREATE TABLE " + table.Name + " (node text, key text, tag text, n bigint, PRIMARY KEY (" + strings.Join(table.Key, ", ") + "))")

@@ -269,6 +269,13 @@ const (
 	Change Event = "change"
 	// Refused is such a version that cannot take over the open windows.
 	Refused Event = "refused"
+	// Stop and Drain end the job while the records are processed. Then the program runs again, at the round's Parallelism if it has one.
+	Stop  Event = "stop"
+	Drain Event = "drain"
+	// Finish lets the job reach the end of its input before the round, and then runs the program again like Stop.
+	Finish Event = "finish"
+	// DrainDown is like Down, with a drain in between that must fail.
+	DrainDown Event = "drain-down"
 )
 
 // Round is a part of the input. A round begins when the job has processed the one before and a checkpoint has it.

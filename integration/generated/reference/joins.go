@@ -101,6 +101,9 @@ func (o *operator) closeIntervals(s *state) {
 }
 
 func (o *operator) takeIntoTable(s *state, it item, side int) {
+	if o.Kind == job.TableJoin && o.run.job.MayBeProvisional(o.In[1]) {
+		o.checkRace(side)
+	}
 	switch {
 	case side == 1:
 		s.rights = append(s.rights, &kept{item: it})
@@ -114,6 +117,14 @@ func (o *operator) takeIntoTable(s *state, it item, side int) {
 		o.late(it)
 	default:
 		s.lefts = append(s.lefts, &kept{item: it})
+	}
+}
+
+// checkRace makes sure that all results of a window are in the table a round before the first value comes.
+func (o *operator) checkRace(side int) {
+	o.hasValues = o.hasValues || side == 0
+	if o.hasValues && len(o.run.operators[o.In[1]].out) > 0 {
+		o.run.unsuitable = o.ID + " gets values while its rows still change"
 	}
 }
 

@@ -28,8 +28,8 @@ const mostItems = 400
 type Outcome struct {
 	// Lines are the results, sorted: "NODE KEY TAG N".
 	Lines []string
-	// Read, Emitted, Late and LateEmitted are totals by node.
-	Read, Emitted, Late, LateEmitted map[string]int64
+	// Emitted, Late and LateEmitted are totals by node.
+	Emitted, Late, LateEmitted map[string]int64
 	// Skipped and DeadLettered count the units that failed.
 	Skipped, DeadLettered int64
 	// Watermarks has the watermark of each node after each round.
@@ -62,8 +62,10 @@ type operator struct {
 	watermark int64
 	// delayed is set if a node before this one has a delay.
 	delayed bool
-	out     []item
-	keys    map[string]*state
+	// hasValues is set once a join with the results of a window has had a value.
+	hasValues bool
+	out       []item
+	keys      map[string]*state
 }
 
 // state is what an operator keeps for a key.
@@ -87,7 +89,7 @@ func RunWithOneClock(c job.Case) (Outcome, error) { return compute(c, true) }
 
 func compute(c job.Case, oneClock bool) (Outcome, error) {
 	r := &run{job: c.Job, operators: map[string]*operator{}, newest: map[string][]int64{}, possible: map[int64]bool{}}
-	r.Read, r.Emitted, r.Late, r.LateEmitted = map[string]int64{}, map[string]int64{}, map[string]int64{}, map[string]int64{}
+	r.Emitted, r.Late, r.LateEmitted = map[string]int64{}, map[string]int64{}, map[string]int64{}
 	r.results = map[string][]item{}
 	for _, n := range c.Job.Nodes {
 		r.operators[n.ID] = &operator{Node: n, run: r, watermark: NoTime, keys: map[string]*state{}}
@@ -234,7 +236,6 @@ func (o *operator) read(records []job.Record) {
 		if record.Source != o.ID {
 			continue
 		}
-		o.run.Read[o.ID]++
 		if record.Key != "" && !o.fails(record.N) {
 			o.emit(item{record.Key, fmt.Sprint(record.N), record.N, record.Time})
 		}
