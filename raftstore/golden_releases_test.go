@@ -124,3 +124,13 @@ func (g *goldenLog) rationing() {
 	}
 	g.must(driver.Suspension(g.f.machine.View, id, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_QUOTA_EXCEEDED, "too large"), 1))
 }
+
+// draining records a quiet range for a job that has ended.
+func (g *goldenLog) draining() {
+	const name = "drained"
+	g.must(goldenSubmit(goldenSpec(name, 10_000), nil))
+	g.must(&internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{JobId: name, TimeMs: goldenTime}}})
+	g.must(&internalv1.Command{Command: &internalv1.Command_RecordQuietRange{RecordQuietRange: &internalv1.RecordQuietRange{
+		JobId: name, OperatorUid: "source", Range: `{"from":"0/10","to":"0/20"}`,
+	}}})
+}

@@ -82,6 +82,7 @@ func (g *goldenLog) script() {
 	g.ruling()
 	g.rationing()
 	g.connecting()
+	g.draining()
 	g.must(&internalv1.Command{Command: &internalv1.Command_MarkHash{MarkHash: &internalv1.MarkHash{}}})
 }
 

@@ -182,12 +182,6 @@ func (d *Database) Enum(ctx context.Context, schema, name string) (*planv1.Type,
 	return t, nil
 }
 
-// SetFullIdentity gives a table REPLICA IDENTITY FULL. It waits only briefly for the lock, because waiting blocks other queries of the table.
-func (d *Database) SetFullIdentity(ctx context.Context, schema, name string) error {
-	sql := "SET LOCAL lock_timeout = '2s'; ALTER TABLE " + postgres.QualifiedName(schema, name) + " REPLICA IDENTITY FULL"
-	return d.explain(d.pg.Exec(ctx, sql).Close())
-}
-
 // `get` decodes the columns of a query's row into the fields of `to`. Without a row it leaves `to` as it is.
 func (d *Database) get(ctx context.Context, to any, sql string, args ...string) error {
 	var params [][]byte

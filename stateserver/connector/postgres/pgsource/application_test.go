@@ -143,6 +143,20 @@ func TestApplication_KeepsItsUpdates(t *testing.T) {
 		unattended(j, setFull)
 		j.start(false).expectCopies()
 	})
+	for name, change := range map[string]string{"Key": "@ DROP CONSTRAINT @_pkey", "IdentityOfAPartition": "@_a REPLICA IDENTITY NOTHING"} {
+		try("Lost"+name+"WithoutAJob", 13, createParted+writeRows, func(j *job) {
+			unattended(j, "ALTER TABLE "+change)
+			j.start(false).expectFailure("--accept-gap")
+		})
+	}
+	try("ChunkGivesWayToAMigration", 13, createParted+writeRows, func(j *job) {
+		j.start(false).until("a connection", func() bool { return j.reader.db != nil })
+		migration := client(j.t, db)
+		run(j.t, migration, "BEGIN; LOCK "+j.spec.Topics[0]+"_a")
+		j.until("the source to give way", func() bool { return strings.Contains(j.reader.Report().Activity, "lock timeout") })
+		run(j.t, migration, "LOCK "+j.spec.Topics[0]+"; COMMIT")
+		j.expectCopies()
+	})
 	try("NothingToRepair", 13, createPlain+addStored+setFull+writeRows, func(j *job) {
 		unattended(j, "")
 		j.start(false).expectCopies()

@@ -78,6 +78,11 @@ func (r *reader) beginReading(ctx context.Context, db *session, t *followed) (*s
 		r.nextChunk = time.Now().Add(chunkPause)
 		return nil, db.commit(ctx)
 	}
+	if t.partitioned() {
+		if err := db.exec(ctx, givingWay); err != nil {
+			return nil, err
+		}
+	}
 	// The catalog is read with the same snapshot, or the rows could lack a column whose changes were dropped.
 	now, err := r.rules.describe(ctx, db, t.given)
 	if err != nil {

@@ -52,6 +52,11 @@ func (r *reader) fetchValues(ctx context.Context) error {
 		return backoff.Sleep(ctx, gatherWait)
 	}
 	r.waits = ""
+	if len(r.tables) > 1 || r.tables[0].partitioned() {
+		if err := r.db.exec(ctx, givingWay); err != nil {
+			return err
+		}
+	}
 	if err := r.readValues(ctx, &batch, changes); err != nil {
 		return err
 	}

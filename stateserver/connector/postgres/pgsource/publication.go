@@ -1,6 +1,7 @@
 package pgsource
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -155,7 +156,8 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 
 // `briefly` limits how long the following statements wait for a table's lock. A waiting statement keeps its locks on other tables, which
 // blocks the application's schema changes. Two seconds exceed the default deadlock_timeout, after which autovacuum releases its lock.
-const briefly = "SET LOCAL lock_timeout = '2s'; "
+// The commit waits for no standby, since it would keep the locks meanwhile.
+const briefly = "SET LOCAL lock_timeout = '2s'; SET LOCAL synchronous_commit = local; "
 
 // ensurePublication creates or completes the source's own publication, and returns the publication's state afterwards.
 func (c *config) ensurePublication(ctx context.Context, db *session, s server, tables []*table) (publication, error) {
@@ -214,12 +216,21 @@ WHERE pubname = $1 AND to_json(p) ->> 'pubgencols' IS NOT NULL AND pg_has_role(p
 	AND (relreplident = 'f' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND attnum = ANY (indkey)
 		AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END))`
 
+// keylessQuery lists the tables of a publication whose updates fail because they, or their partitions, have no replica identity.
+const keylessQuery = `SELECT string_agg(DISTINCT concat('ONLY ', prrelid::regclass), ', ') AS keyless
+FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid, LATERAL (
+	WITH RECURSIVE tree (oid) AS (VALUES (prrelid) UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid) TABLE tree) tree
+JOIN pg_class c ON c.oid = tree.oid AND relkind = 'r' AND relreplident <> 'f'
+WHERE pubname = $1 AND (c.oid = prrelid OR relispartition) AND pg_has_role(pubowner, 'USAGE') AND ` + mayWrite + `
+	AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND indimmediate
+		AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END)`
+
 // keepUpdatesWorking repairs the source's own publication as a reader would, but without the job's state. So it also works while the job
 // is stalled, suspended or cancelled, and for tables that the job no longer reads.
 func (c *config) keepUpdatesWorking(ctx context.Context, db *session) error {
 	var broken struct {
-		Virtual string
-		Stored  bool
+		Virtual, Keyless string
+		Stored           bool
 	}
 	if c.Publication == c.name { // it belongs to the user
 		return nil
@@ -227,8 +238,11 @@ func (c *config) keepUpdatesWorking(ctx context.Context, db *session) error {
 	if err := db.get(ctx, &broken, brokenQuery, c.name); err != nil {
 		return err
 	}
-	if broken.Virtual != "" {
-		return db.exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", quote(c.name), broken.Virtual))
+	if err := db.get(ctx, &broken, keylessQuery, c.name); err != nil {
+		return err
+	}
+	if tables := cmp.Or(broken.Virtual, broken.Keyless); tables != "" {
+		return db.exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", quote(c.name), tables))
 	}
 	if !broken.Stored {
 		return nil

@@ -54,7 +54,9 @@ type reader struct {
 	stream  *stream
 	decoder *decoder
 	tables  []*followed
-	joins   joins
+	// `publications` has the quoted names of the stream's publications.
+	publications []string
+	joins        joins
 
 	// `pending` is the part of `room` that has not been emitted.
 	pending, room []change
@@ -72,6 +74,8 @@ type reader struct {
 	nextChunk, nextCatalog, nextTry, lostAt time.Time
 	pauses                                  *backoff.Backoff
 	refusals                                int
+	// nextAdvance is when a mute stream makes way for advancing the slot. It is zero until the stream has first caught up.
+	nextAdvance time.Time
 	// `waits` says why the reader makes no progress, or is empty. `noticed` holds the kinds of notices that were given.
 	waits   string
 	noticed map[string]bool
@@ -224,7 +228,7 @@ func (r *reader) step(ctx context.Context, b *source.Batch, limit int) error {
 }
 
 // `look` checks the catalog and asks for the end of the log, if it is time to.
-func (r *reader) look(ctx context.Context) (err error) {
+func (r *reader) look(ctx context.Context) error {
 	now := time.Now()
 	if now.After(r.nextCatalog) {
 		r.findJoins()
@@ -242,15 +246,18 @@ func (r *reader) look(ctx context.Context) (err error) {
 	}
 	if r.sample == 0 && now.Sub(r.sampledAt) >= sampleEvery {
 		r.sampledAt = now
-		r.sample, err = r.db.flushed(ctx)
+		if err := r.takeSample(ctx); err != nil {
+			return err
+		}
 	}
-	return err
+	return r.advanceIfDue(ctx)
 }
 
 // caughtUp records that all changes from before the last sample have been emitted.
 func (r *reader) caughtUp() {
 	r.refusals, r.mayDiverge = 0, false
 	r.pauses.Reset()
+	r.nextAdvance = cmp.Or(r.nextAdvance, time.Now().Add(advanceEvery))
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.report.CurrentAt = r.sampledAt
@@ -411,6 +418,11 @@ func (r *reader) disconnect() {
 func (r *reader) Close() error {
 	r.polling.Lock()
 	defer r.polling.Unlock()
+	if r.stream != nil && r.stream.owes() {
+		ctx, cancel := context.WithTimeout(context.Background(), lastAdvanceLimit)
+		defer cancel()
+		_ = r.closeAndAdvance(ctx) // the successor advances the slot too
+	}
 	r.disconnect()
 	return nil
 }

@@ -13,12 +13,14 @@ type server struct {
 	// DatabaseName is quoted.
 	DatabaseName         string
 	Encoding             string
-	WALLevel, Standbys   string
+	WALLevel             string
 	Unlimited, MayCreate bool
+	// AnyStandby is set if any replication connection can become a synchronous standby.
+	AnyStandby bool
 }
 
 const serverQuery = `SELECT current_setting('server_version_num')::int AS version, oid::int8 AS database, quote_ident(datname) AS databasename,
-	current_setting('wal_level') AS wallevel, current_setting('synchronous_standby_names') AS standbys, getdatabaseencoding() AS encoding,
+	current_setting('wal_level') AS wallevel, ` + anyStandby + ` AS anystandby, getdatabaseencoding() AS encoding,
 	current_setting('max_slot_wal_keep_size', true) = '-1' AS unlimited, has_database_privilege(oid, 'CREATE') AND ` + mayWrite + ` AS maycreate
 FROM pg_database WHERE datname = current_database()`
 

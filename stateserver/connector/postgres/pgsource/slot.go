@@ -161,3 +161,7 @@ func (r *reader) slotGap(s slot) *gap {
 	}
 	return nil
 }
+
+func (c *config) advanceSlot(ctx context.Context, db *session, to lsn) error {
+	return db.get(ctx, &struct{}{}, "SELECT end_lsn FROM pg_replication_slot_advance($1, $2)", c.slot(), to.String())
+}

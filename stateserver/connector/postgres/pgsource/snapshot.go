@@ -40,6 +40,10 @@ func (s *session) begin(ctx context.Context) (*snapshot, error) {
 	return &seen, s.get(ctx, &seen, snapshotQuery)
 }
 
+// givingWay limits how long a transaction waits for one table while it holds others. It is below the default deadlock_timeout, so the
+// server never resolves a deadlock with the source by failing the application's transaction.
+const givingWay = "SET LOCAL lock_timeout = '300ms'; "
+
 func (s *session) commit(ctx context.Context) error { return s.exec(ctx, "COMMIT") }
 
 // finish ends a transaction that has read the given tables. To an older snapshot, a table that has been rewritten looks empty, so that is

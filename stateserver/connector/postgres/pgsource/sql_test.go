@@ -2,6 +2,7 @@ package pgsource
 
 import (
 	"errors"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -74,7 +75,7 @@ func TestSQL(t *testing.T) {
 	cases := map[string]func(*testing.T, *postgrestest.Server){
 		"InsertsOnly": sqlInsertsOnly, "MovesWhileRead": sqlMovesWhileRead, "LargeTransaction": sqlLargeTransaction, "LostSlot": sqlLostSlot,
 		"RestoredTable": sqlRestoredTable, "OtherTables": sqlOtherTables, "SteadyLoad": sqlSteadyLoad, "ScanIsCutOff": sqlScanIsCutOff,
-		"UsersPublication": sqlUsersPublication, "HugeRow": sqlHugeRow,
+		"UsersPublication": sqlUsersPublication, "HugeRow": sqlHugeRow, "StalledScanGivesWay": sqlStalledScanGivesWay,
 	}
 	for name, c := range healedCases {
 		cases[name] = func(t *testing.T, db *postgrestest.Server) {
@@ -189,6 +190,15 @@ func sqlScanIsCutOff(t *testing.T, db *postgrestest.Server) {
 	j.awaitHeld("1 rows so far")
 	j.save()
 	j.restore()
+	j.settle()
+}
+
+// P16: nobody polls while the migration waits for its lock.
+func sqlStalledScanGivesWay(t *testing.T, db *postgrestest.Server) {
+	j := newSQLJob(t, db, fullTable, "t")
+	j.limit = 2
+	j.awaitHeld("1 rows so far")
+	j.exec(fmt.Sprintf("SET lock_timeout = %d; ALTER TABLE t ADD note text", patience.Milliseconds()))
 	j.settle()
 }
 

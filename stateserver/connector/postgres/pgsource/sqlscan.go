@@ -13,11 +13,22 @@ import (
 )
 
 // scanLimits lets a scan take as long as the job needs, unless the job takes no row for minutes.
-const scanLimits = "SET statement_timeout = 0; SET tcp_user_timeout = '5min'; SET idle_in_transaction_session_timeout = '5min'"
+const scanLimits = `SET tcp_user_timeout = '5min'; SET idle_in_transaction_session_timeout = '5min';
+	SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout')`
+
+// guardLoop ends the server's process with the given id once a statement waits for one of its locks, because all later writes would queue
+// behind that statement. It runs in the server, so it also works while the job is stalled or frozen, and ends with the scan's transaction.
+const guardLoop = `SET ROLE NONE; DO $$ BEGIN
+	WHILE EXISTS (SELECT FROM pg_locks WHERE pid = %d) LOOP
+		PERFORM pg_terminate_backend(%[1]d) FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND %[1]d = ANY (pg_blocking_pids(pid));
+		PERFORM pg_sleep(0.1);
+	END LOOP;
+END $$`
 
 // A scan reads a table without a key as one chunk, with one query on a connection of its own (P16). The slot waits meanwhile.
 type scan struct {
-	db *session
+	// `guard` runs guardLoop.
+	db, guard *session
 	// `rows` is nil until the scan has a snapshot that counts.
 	rows  *pgconn.ResultReader
 	table *followed
@@ -27,10 +38,10 @@ type scan struct {
 func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	s := &r.scan
 	if s.db == nil {
-		if s.db, err = r.dial(ctx); err != nil {
+		if s.db, err = r.dialForScan(ctx); err != nil {
 			return err
 		}
-		if err := s.db.exec(ctx, scanLimits); err != nil {
+		if s.guard, err = r.dialForScan(ctx); err != nil {
 			return err
 		}
 	}
@@ -41,6 +52,11 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	if err := r.db.makeDurable(ctx, seen); err != nil {
 		return err
 	}
+	var process struct{ PID int }
+	if err := s.db.get(ctx, &process, "SELECT pg_backend_pid() AS pid"); err != nil {
+		return err
+	}
+	s.guard.pg.Exec(context.Background(), fmt.Sprintf(guardLoop, process.PID))
 	defer s.watch(ctx)()
 	_, names := t.current.blankRow()
 	s.rows = s.db.pg.ExecParams(context.Background(), fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.Name), nil, nil, nil, nil)
@@ -48,6 +64,18 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	t.Reading.Snapshot = seen
 	r.state.Seen = max(r.state.Seen, seen.End)
 	return nil
+}
+
+func (c *config) dialForScan(ctx context.Context) (*session, error) {
+	db, err := c.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if err := db.exec(ctx, scanLimits); err != nil {
+		db.close()
+		return nil, err
+	}
+	return db, nil
 }
 
 // `watch` ends the scan's connection if ctx ends or the server is silent, until its result is called. The query outlives each poll's context.
@@ -97,6 +125,9 @@ func (s *scan) finish(ctx context.Context) error {
 func (s *scan) close() {
 	if s.db != nil {
 		s.db.close()
+	}
+	if s.guard != nil {
+		s.guard.close()
 	}
 	*s = scan{}
 }

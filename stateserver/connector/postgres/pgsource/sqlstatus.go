@@ -45,9 +45,6 @@ func (s *status) pass(x xid) {
 	}
 }
 
-// inside reports whether a transaction has been passed only in part.
-func (p position) inside() bool { return p.Last.Micros != 0 && p.Next <= p.Last.Commit }
-
 // atBoundary reports whether the records so far end between two transactions of the server's present log.
 func (r *sqlConsumer) atBoundary() bool {
 	return len(r.pending) == 0 && !r.decoder.expects && !r.state.At.inside()

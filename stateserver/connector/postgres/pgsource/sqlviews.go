@@ -45,7 +45,7 @@ const viewQuery = `SELECT to_regclass($1) IS NOT NULL AS found,
 
 // readView prints a view with the same settings as the planner's catalog.
 func readView(ctx context.Context, db *session, name string) (v inlinedView, _ error) {
-	if err := db.exec(ctx, "BEGIN READ ONLY; "+briefly+"SET LOCAL search_path = ''; SET LOCAL standard_conforming_strings = on"); err != nil {
+	if err := db.exec(ctx, "BEGIN READ ONLY; "+givingWay+"SET LOCAL search_path = ''; SET LOCAL standard_conforming_strings = on"); err != nil {
 		return v, err
 	}
 	if err := db.get(ctx, &v, viewQuery, name); err != nil {

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -68,7 +67,11 @@ func (r *reader) connect(ctx context.Context) (err error) {
 		err = r.adopt(ctx, &f)
 	}
 	if err == nil {
-		err = r.follow(ctx, replication, f.publication, f.slot)
+		r.publications = f.publication.names
+		err = r.follow(ctx, replication, f.slot, f.server.AnyStandby)
+	}
+	if err == nil && r.unreadTable() != nil {
+		err = r.setHorizon(ctx)
 	}
 	if r.stream == nil {
 		hangUp(replication)
@@ -126,6 +129,7 @@ func (r *reader) lostChanges(ctx context.Context, replication *pgconn.PgConn, f 
 	if g, err := r.historyGap(ctx, replication, f.history, f.flushed); g != nil || err != nil {
 		return g, err
 	}
+	r.skipQuietRange(f.slot)
 	if g := r.slotGap(f.slot); g != nil {
 		return g, nil
 	}
@@ -279,24 +283,28 @@ func (r *reader) currentLayout(ctx context.Context, t *table) (*layout, error) {
 
 // follow starts the slot's changes. If the slot still has the last transaction of the job, the changes start with that transaction,
 // to check that the server's log is the same.
-func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, p publication, s slot) (err error) {
-	at, epoch := r.state.At, r.state.Epoch
+func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot, mute bool) (err error) {
+	epoch := r.state.Epoch
 	committed := func() lsn {
 		if c := r.committed.Load(); c != nil && c.epoch == epoch {
 			return c.next
 		}
 		return 0
 	}
-	if r.stream, err = r.startStream(ctx, replication, p, max(at.Last.Commit, s.Confirmed), s.Confirmed, committed, r.watch(r.db)); err != nil {
+	changes := &stream{pg: replication, received: s.Confirmed, confirmed: s.Confirmed, committed: committed, abandoned: r.watch(r.db), mute: mute}
+	if err := changes.start(ctx, r.slot(), r.publications, max(r.state.At.Last.Commit, s.Confirmed)); err != nil {
 		return err
 	}
+	r.stream = changes
 	if s, err = r.readSlot(ctx, r.db); err != nil { // now that nobody else can move it
 		return err
 	}
+	r.skipQuietRange(s)
 	if g := r.slotGap(s); g != nil {
 		return r.consumer.onGap(g)
 	}
-	r.firstConfirmed = s.Confirmed
+	at := r.state.At
+	r.firstConfirmed, r.nextAdvance = s.Confirmed, time.Time{}
 	r.decoder = &decoder{
 		tables: map[uint32]*followed{}, relations: map[uint32]*pglogrepl.RelationMessage{}, counts: map[*followed]int64{},
 		at: at, expects: at.Last.Micros != 0 && s.Confirmed <= at.Last.Commit,
@@ -304,10 +312,7 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, p publi
 	for _, t := range r.tables {
 		r.decoder.tables[t.OID] = t
 	}
-	if r.unreadTable() == nil {
-		return nil
-	}
-	return r.setHorizon(ctx)
+	return nil
 }
 
 // setHorizon makes chunks wait for all transactions that are open now. Some of those may lie before the position, or have changed a
@@ -336,8 +341,5 @@ func (r *reader) warn(s server) {
 	if s.Unlimited {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+
 			"database's disk; %s SELECT pg_reload_conf();", r.slot(), howToSet("max_slot_wal_keep_size", "'50GB'")))
-	}
-	if strings.Contains(s.Standbys, "*") {
-		r.noticeOnce("synchronous-source", "synchronous_standby_names has *, so the server may make commits wait for this job's checkpoints; name the standbys instead")
 	}
 }

@@ -160,3 +160,6 @@ func (r *reader) markQuiet() {
 		r.state.Offset++
 	}
 }
+
+// inside reports whether a transaction has been passed only in part.
+func (p position) inside() bool { return p.Last.Micros != 0 && p.Next <= p.Last.Commit }

@@ -3,6 +3,7 @@ package pgsource
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -99,20 +100,22 @@ type stream struct {
 	// `abandoned` reports whether the server has ended the reader's connection for queries.
 	abandoned func() bool
 	stop      chan struct{}
+	// `mute` is set while the stream must confirm nothing (P18).
+	mute bool
 }
 
-// startStream asks for the changes of the transactions that commit at `from` or later.
-func (c *config) startStream(ctx context.Context, pg *pgconn.PgConn, p publication, from, confirmed lsn, committed func() lsn, abandoned func() bool) (*stream, error) {
-	names := "publication_names '" + strings.ReplaceAll(strings.Join(p.names, ","), "'", "''") + "'"
+// `start` asks for the changes of the transactions that commit at `from` or later.
+func (s *stream) start(ctx context.Context, slot string, publications []string, from lsn) error {
+	names := "publication_names '" + strings.ReplaceAll(strings.Join(publications, ","), "'", "''") + "'"
 	options := pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	if err := pglogrepl.StartReplication(ctx, pg, quote(c.slot()), pglogrepl.LSN(from), options); err != nil {
-		return nil, err
+	if err := pglogrepl.StartReplication(ctx, s.pg, quote(slot), pglogrepl.LSN(from), options); err != nil {
+		return err
 	}
-	s := &stream{pg: pg, received: confirmed, confirmed: confirmed, committed: committed, abandoned: abandoned, stop: make(chan struct{})}
+	s.stop = make(chan struct{})
 	go s.keepAlive()
-	return s, nil
+	return nil
 }
 
 // keepAlive sends the status until the stream is closed. A server that shuts down ends all other connections, and then waits until
@@ -141,19 +144,37 @@ func (s *stream) ask() error {
 	return s.sendStatus(true)
 }
 
-// sendStatus confirms the slot up to the newest completed checkpoint, and no further (P2).
+// sendStatus confirms the slot up to the newest completed checkpoint, and no further (P2). It withdraws the flushed position at
+// once, because the server never chooses a connection without one as a synchronous standby (P18).
 func (s *stream) sendStatus(wantsReply bool) error {
 	if s.pg.IsClosed() {
 		return io.ErrClosedPipe
 	}
-	s.confirmed = max(s.confirmed, s.committed())
 	if err := s.pg.Conn().SetWriteDeadline(time.Now().Add(queryTimeout)); err != nil {
 		return err
 	}
-	return pglogrepl.SendStandbyStatusUpdate(context.Background(), s.pg, pglogrepl.StandbyStatusUpdate{
-		WALWritePosition: pglogrepl.LSN(max(s.received, s.confirmed)), WALFlushPosition: pglogrepl.LSN(s.confirmed),
-		WALApplyPosition: pglogrepl.LSN(s.confirmed), ReplyRequested: wantsReply,
-	})
+	if committed := s.committed(); committed > s.confirmed && !s.mute {
+		s.confirmed = committed
+		s.pg.Frontend().Send(s.status(committed, false))
+	}
+	s.pg.Frontend().Send(s.status(0, wantsReply))
+	return s.pg.Frontend().Flush()
+}
+
+// postgresEpoch is the start of the year 2000, in microseconds since 1970.
+const postgresEpoch = 946_684_800_000_000
+
+// `status` returns a status update. pglogrepl cannot send one without a flushed position.
+func (s *stream) status(flushed lsn, wantsReply bool) *pgproto3.CopyData {
+	data := []byte{pglogrepl.StandbyStatusUpdateByteID}
+	for _, at := range []lsn{max(s.received, s.confirmed), flushed, s.confirmed} {
+		data = binary.BigEndian.AppendUint64(data, uint64(at))
+	}
+	data = binary.BigEndian.AppendUint64(data, uint64(time.Now().UnixMicro()-postgresEpoch))
+	if wantsReply {
+		return &pgproto3.CopyData{Data: append(data, 1)}
+	}
+	return &pgproto3.CopyData{Data: append(data, 0)}
 }
 
 // A listener takes the messages of a stream.
