@@ -105,9 +105,6 @@ func (x *submission) rebuilds() bool {
 
 // prepareSources makes sure that the databases can be followed.
 func (x *submission) prepareSources(ctx context.Context, next *stored) error {
-	if err := x.setIdentities(ctx, next.plan); err != nil {
-		return err
-	}
 	for _, o := range next.operators(readsDatabase) {
 		spec, err := sourceSpec(x.node, x.response.Name, o)
 		if err == nil {
@@ -117,7 +114,7 @@ func (x *submission) prepareSources(ctx context.Context, next *stored) error {
 			return err
 		}
 	}
-	return nil
+	return x.setIdentities(ctx, next.plan)
 }
 
 // sourceSpec returns the specification with which a job opens a source.

@@ -27,7 +27,9 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 		if top := o.GetTop(); top.GetLayout() == relational.ImpliedTopLayout(o) {
 			top.Layout = planv1.TopLayout_TOP_LAYOUT_UNSPECIFIED // as in the plans of release 0.4.0
 		}
-		clear(o.GetSource().GetViews())
+		if s := o.GetSource(); s != nil {
+			s.Views, s.Assumptions = nil, nil
+		}
 		if t := o.GetSource().GetEventTime(); t != nil {
 			t.OutOfOrdernessMs = 0
 		}

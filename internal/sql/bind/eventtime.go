@@ -83,7 +83,7 @@ func (b *binder) declareGenerated(t *foreignTable, elements []*ast.Node) error {
 	s := scope{binder: b, from: &relation{}, clause: "a generated column"}
 	for i, c := range t.Columns {
 		if definitions[c.Name] == nil {
-			s.from.fields = append(s.from.fields, field{c.Name, expr.Column(i, c.Type)})
+			s.from.fields = append(s.from.fields, field{name: c.Name, value: expr.Column(i, c.Type)})
 		}
 	}
 	t.computed = map[int]*planv1.Expr{}

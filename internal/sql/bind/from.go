@@ -237,8 +237,11 @@ func (b *binder) using(r *relation, split int, names []string, offset int32) err
 		if err != nil {
 			return refusal.At(offset, undefinedFunction, "cannot join on the column %q: %v", name, err)
 		}
+		b.scalar.NoteOperator("=", left.value, right.value)
+		left.origin.note(offset)
+		right.origin.note(offset)
 		r.node.Exprs = append(r.node.Exprs, equal)
-		merged = append(merged, field{name, e})
+		merged = append(merged, field{name: name, value: e})
 	}
 	r.fields = append(merged, slices.DeleteFunc(r.fields, func(f field) bool { return slices.Contains(names, f.name) })...)
 	return checkDistinct(names, offset)

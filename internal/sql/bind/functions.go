@@ -141,7 +141,7 @@ func (b *binder) inline(f *function, arguments []*planv1.Expr) (*planv1.Expr, er
 	parameters := rangeTable{name: tableName{name: f.name}}
 	var present []*planv1.Expr
 	for i, p := range f.parameters {
-		parameters.fields = append(parameters.fields, field{p.Name, arguments[i]})
+		parameters.fields = append(parameters.fields, field{name: p.Name, value: arguments[i]})
 		present = append(present, logical.Apply("is not null", arguments[i]))
 	}
 	s := scope{binder: b, clause: inFunction, arguments: arguments, from: &relation{fields: parameters.fields, tables: []rangeTable{parameters}}}

@@ -57,7 +57,7 @@ func (q *query) named(aliases []string, offset int32) (*query, error) {
 func (q *query) relation(name tableName) *relation {
 	r := &relation{node: q.visible(), sorted: q.sorted}
 	for i, column := range q.names {
-		r.fields = append(r.fields, field{column, r.node.Column(i)})
+		r.fields = append(r.fields, field{name: column, value: r.node.Column(i)})
 	}
 	if name.name != "" {
 		r.tables = []rangeTable{{name, r.fields}}

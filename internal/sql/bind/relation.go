@@ -32,6 +32,8 @@ type relation struct {
 type field struct {
 	name  string
 	value *planv1.Expr
+	// origin is nil unless the script reads the field from a view of a database.
+	origin *viewColumn
 }
 
 // rangeTable is a name that can qualify columns.
@@ -51,7 +53,9 @@ func fieldNames(fields []field) []string {
 }
 
 func shiftFields(fields []field, distance int) []field {
-	return logical.Map(fields, func(f field) field { return field{f.name, logical.Shift([]*planv1.Expr{f.value}, distance)[0]} })
+	return logical.Map(fields, func(f field) field {
+		return field{f.name, logical.Shift([]*planv1.Expr{f.value}, distance)[0], f.origin}
+	})
 }
 
 func isStar(ref *ast.ColumnRef) bool {

@@ -65,7 +65,7 @@ func (s scope) withoutWindows(clause string) scope {
 
 // bind binds an expression. A bare literal has no type yet.
 func (s scope) bind(n *ast.Node) (*planv1.Expr, error) {
-	inner := scalar.Binder{Session: s.scalar.Session, Enum: s.scalar.Enum, Resolve: s.resolve}
+	inner := scalar.Binder{Session: s.scalar.Session, Enum: s.scalar.Enum, Resolve: s.resolve, Uses: s.scalar.Uses, Resolved: s.env.server != nil}
 	if s.env.server != nil {
 		inner.Enum = s.enumsOf(s.env.server)
 	}
@@ -163,6 +163,7 @@ func (s scope) resolve(n *ast.Node) (*planv1.Expr, error) {
 		if err != nil {
 			return nil, err
 		}
+		f.origin.note(n.ColumnRef.Location)
 		s.selection.mention(f, n.ColumnRef.Location)
 		return s.repeat(f.value)
 	case *ast.Node_SubLink:

@@ -63,6 +63,7 @@ type binder struct {
 
 	// home is the server of Request.Database, or nil.
 	home      *server
+	connected []*server
 	servers   map[string]*server
 	tables    map[tableName]*foreignTable
 	views     map[tableName]*query
@@ -92,6 +93,7 @@ func Bind(ctx context.Context, r Request) (*Script, error) {
 		servers: map[string]*server{}, tables: map[tableName]*foreignTable{}, views: map[tableName]*query{},
 		functions: map[string]*function{}, files: map[string]*foreignTable{}, sinks: map[string]*logical.Endpoint{},
 	}
+	b.scalar.Uses = &scalar.Uses{}
 	if err := b.openSession(); err != nil {
 		return nil, err
 	}
@@ -106,6 +108,9 @@ func Bind(ctx context.Context, r Request) (*Script, error) {
 	}
 	if err := cmp.Or(b.checkPurpose(), b.checkPlaces()); err != nil {
 		return nil, err
+	}
+	if err := b.checkUses(); err != nil {
+		return nil, b.positioned(err)
 	}
 	return &b.script, nil
 }

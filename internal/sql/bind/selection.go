@@ -103,6 +103,7 @@ func (s *selection) addTarget(t *ast.ResTarget) error {
 
 func (s *selection) addFields(fields []field, offset int32) {
 	for _, f := range fields {
+		f.origin.note(offset)
 		s.mention(f, offset)
 		s.targets = append(s.targets, f.value)
 		s.names = append(s.names, f.name)

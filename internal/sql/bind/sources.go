@@ -65,7 +65,7 @@ func (b *binder) postgresSource(t *foreignTable, offset int32) (*logical.Endpoin
 	case t.Unfollowable != "":
 		return nil, refusal.At(offset, notReady, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
 	case t.LacksIdentity && t.option("emit") != "inserts":
-		name := quoted(t.Schema) + "." + quoted(t.Name)
+		name := t.QuotedName()
 		b.noIdentity = refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
 			WithHint("add a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL in the database; "+
 				"if the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script", name, name)
@@ -123,7 +123,7 @@ func checkFiles(t *foreignTable, offset int32) error {
 func (b *binder) topicsOf(t *foreignTable, offset int32) ([]string, error) {
 	switch t.server.wrapper {
 	case logical.Postgres:
-		return []string{quoted(t.Schema) + "." + quoted(t.Name)}, nil
+		return []string{t.QuotedName()}, nil
 	case logical.Stream:
 		return []string{t.Name}, nil
 	case logical.Kafka:
@@ -147,8 +147,6 @@ func (b *binder) topicsOf(t *foreignTable, offset int32) ([]string, error) {
 	}
 	return []string{"file://" + filepath.ToSlash(filepath.Clean(path))}, nil
 }
-
-func quoted(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // readFiles binds read_csv(path, option => value, ...), and the same for other formats.
 func (b *binder) readFiles(name string, call *ast.FuncCall) (*relation, error) {

@@ -29,6 +29,7 @@ type server struct {
 	tables   map[tableName]*foreignTable
 	// inlined is the Views of source, which may be created after the first view is inlined.
 	inlined map[string]string
+	uses    scalar.Uses
 }
 
 // foreignTable is a table of a server, or a view of a database.
@@ -48,6 +49,7 @@ type foreignTable struct {
 func (b *binder) connect(s *server) (err error) {
 	if s.database == nil {
 		s.tables = map[tableName]*foreignTable{}
+		b.connected = append(b.connected, s)
 		s.inlined = map[string]string{}
 		s.database, err = b.request.Catalog.Database(b.ctx, keep(s.options, loginOptions, []string{"publication.name"}))
 	}
@@ -173,13 +175,16 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 	}
 	if t.Definition != "" {
 		r, err := b.databaseView(t, name, env.position(v.Location))
+		if err == nil && env.server == nil {
+			markViewColumns(r, t)
+		}
 		return r, within(err, v.Location, fmt.Sprintf("view %q", t.Name))
 	}
 	return b.scan(t, name, env.position(v.Location))
 }
 
 func (b *binder) databaseView(t *foreignTable, name tableName, offset int32) (*relation, error) {
-	t.server.inlined[quoted(t.Schema)+"."+quoted(t.Name)] = catalog.ViewDigest(t.Definition)
+	t.server.inlined[t.QuotedName()] = catalog.ViewDigest(t.Definition)
 	definition, err := parseOne(t.Definition)
 	if err != nil {
 		return nil, err
@@ -227,7 +232,7 @@ func (b *binder) scan(t *foreignTable, name tableName, offset int32) (*relation,
 // computeGenerated binds the generated columns of a table, whose values PostgreSQL does not publish.
 func (b *binder) computeGenerated(t *foreignTable, r *relation) {
 	for i, c := range t.Columns {
-		if t.Generated[c.Name] == "" {
+		if t.Generated[c.Name] == "" || t.Unreadable[c.Name] != "" {
 			continue
 		}
 		e, err := b.generated(t, c, r)

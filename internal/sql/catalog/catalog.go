@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"strings"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -27,6 +28,14 @@ type Database interface {
 	TableNames(ctx context.Context, schema string) ([]string, error)
 	// Enum returns an enum type, or nil if there is none.
 	Enum(ctx context.Context, schema, name string) (*planv1.Type, error)
+	// CheckUses returns the first use that has another meaning in the database, or nil. `tables` has the quoted names of the query's tables.
+	CheckUses(ctx context.Context, uses []*planv1.Use, tables []string) (*Conflict, error)
+}
+
+// Conflict says why a name does not mean in a database what it means in a plan.
+type Conflict struct {
+	Use           *planv1.Use
+	Cause, Remedy string
 }
 
 // Info describes a database.
@@ -56,7 +65,7 @@ type Table struct {
 	MayGetIdentity bool
 	// Unreadable says by name why the changes of a column cannot be read.
 	Unreadable map[string]string
-	// Generated maps the name of each generated column to its expression.
+	// Generated maps the name of each generated column whose values are not published to its expression.
 	Generated map[string]string
 	// Job is the name of the job that has created the table for a materialized view, UnknownJob, or empty.
 	Job string
@@ -69,6 +78,11 @@ const UnknownJob = "?"
 type ViewKeeper interface {
 	// LostView returns the job of a view whose table is missing, or "".
 	LostView(ctx context.Context, schema, name string) (job string, _ error)
+}
+
+// QuotedName returns the name of the table with its schema, both in quotes.
+func (t *Table) QuotedName() string {
+	return `"` + strings.ReplaceAll(t.Schema, `"`, `""`) + `"."` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`
 }
 
 // ViewDigest returns what a plan stores of a view's Definition.

@@ -18,11 +18,20 @@ func resolve(name string, args []*planv1.Expr) (*signature, error) {
 	if len(candidates) == 0 {
 		return nil, noSuchCall(name, args)
 	}
+	chosen := choose(name, candidates, kinds)
+	if chosen == nil {
+		return nil, refuse("42725", "%s is not unique", describeCall(name, args)).WithHint("add a cast to an argument")
+	}
+	return chosen, nil
+}
+
+// choose returns the best of some reachable overloads, or nil if the call is ambiguous.
+func choose(name string, candidates []*signature, kinds []planv1.Kind) *signature {
 	assumed := assumeAlike(kinds)
 	if isOperator(name) || candidates[0].number < firstFunction {
 		for _, s := range candidates {
 			if slices.Equal(s.parameters, assumed) {
-				return s, nil
+				return s
 			}
 		}
 	}
@@ -31,13 +40,13 @@ func resolve(name string, args []*planv1.Expr) (*signature, error) {
 		return given == wanted || isPreferred(wanted) && category(given) == wanted
 	})
 	candidates = placeLiterals(candidates, kinds)
-	if len(candidates) > 1 {
+	if len(candidates) > 1 && slices.Contains(kinds, unknown) {
 		candidates = reachable(candidates, assumed)
 	}
 	if len(candidates) != 1 || hasForeignRival(name, kinds) {
-		return nil, refuse("42725", "%s is not unique", describeCall(name, args)).WithHint("add a cast to an argument")
+		return nil
 	}
-	return candidates[0], nil
+	return candidates[0]
 }
 
 // hasForeignRival reports whether the literals of a call would also fit an operator of a type that Holdfast does not have.

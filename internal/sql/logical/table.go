@@ -27,6 +27,8 @@ type Endpoint struct {
 	Bounded bool
 	// Views has the digests of the inlined views of a database, by their quoted names.
 	Views map[string]string
+	// Assumptions is set for the source of a database.
+	Assumptions *planv1.Assumptions
 }
 
 // Table is a table, a topic or a set of files, which a job reads or writes.

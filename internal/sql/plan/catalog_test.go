@@ -44,6 +44,10 @@ func (s shop) TableNames(context.Context, string) ([]string, error) {
 
 func (shop) Enum(context.Context, string, string) (*planv1.Type, error) { return nil, nil }
 
+func (shop) CheckUses(context.Context, []*planv1.Use, []string) (*catalog.Conflict, error) {
+	return nil, nil
+}
+
 // columns parses a list of names and kinds. An exclamation mark means NOT NULL.
 func columns(text string) (all []*planv1.Column) {
 	for item := range strings.SplitSeq(text, ", ") {

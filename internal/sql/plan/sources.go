@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -39,12 +41,16 @@ func (b *builder) addSources(outputs []*logical.Output) error {
 		single := e.Connector == logical.Postgres
 		if _, ok := sources[e]; !ok {
 			source := &planv1.Source{Connector: connectorOf(e), Encoding: e.Encoding, Bounded: e.Bounded, Views: e.Views}
+			source.Assumptions = proto.CloneOf(e.Assumptions)
 			sources[e] = b.add("source", &planv1.Operator{Single: single, Appends: !t.Changes, Kind: &planv1.Operator_Source{Source: source}})
 		}
 		source := b.plan.Operators[sources[e]].GetSource()
 		t.operator = sources[e]
 		t.relation = uint32(len(source.Relations))
 		source.Relations = append(source.Relations, relation)
+		if a := source.Assumptions; a != nil {
+			a.Uses = append(a.Uses, t.generatedUses()...)
+		}
 		source.Connector.Topics = append(source.Connector.Topics, t.Topics...)
 		stored, _ := partition(logical.Range(len(t.Columns)), func(i int) bool { return t.Computed[i] == nil })
 		declareSourceColumns(source.Connector, pick(t.Columns, stored), relation.Columns)
@@ -82,6 +88,16 @@ func (b *builder) collect(all []*reading, n *logical.Node) []*reading {
 		}
 	}
 	return all
+}
+
+// generatedUses returns the types of the generated columns that the plan computes.
+func (t *reading) generatedUses() (uses []*planv1.Use) {
+	for _, c := range t.Columns {
+		if t.generated[c.Name] != "" {
+			uses = append(uses, &planv1.Use{Kind: planv1.UseKind_USE_KIND_GENERATED_COLUMN, Relation: t.QuotedName(), Name: c.Name, Types: []*planv1.Type{c.Type}})
+		}
+	}
+	return uses
 }
 
 func ints(all []uint32) []int { return logical.Map(all, func(i uint32) int { return int(i) }) }

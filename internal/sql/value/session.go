@@ -19,7 +19,7 @@ type Session struct {
 	IntervalStyle string
 	// RoundsFloats and EscapesBytes are set if PostgreSQL would print these types differently from AppendText.
 	RoundsFloats, EscapesBytes bool
-	// shadowed has the abbreviations to which the session's zone gives another offset.
+	// shadowed has the abbreviations to which the session's zone or timezone_abbreviations gives another offset.
 	shadowed map[string]bool
 	// dateOrder is MDY, DMY or YMD.
 	dateOrder string
@@ -41,11 +41,15 @@ func NewSession(settings *planv1.Session) (*Session, error) {
 		ISODates:      true,
 		IntervalStyle: cmp.Or(strings.ToLower(settings.GetIntervalStyle()), "postgres"),
 		dateOrder:     "MDY",
+		shadowed:      map[string]bool{},
 		RoundsFloats:  settings.GetRoundsFloats(),
 		EscapesBytes:  settings.GetEscapesBytes(),
 	}
 	if s.Version >= 18 {
 		s.shadowed = zone.shadowedAbbreviations()
+	}
+	for _, name := range settings.GetRedefinedZones() {
+		s.shadowed[name] = true
 	}
 	for word := range strings.SplitSeq(strings.ToUpper(settings.GetDateStyle()), ",") {
 		switch word = strings.TrimSpace(word); word {

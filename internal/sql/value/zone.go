@@ -3,6 +3,7 @@ package value
 import (
 	"math"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -55,6 +56,18 @@ func (z *Zone) shadowedAbbreviations() map[string]bool {
 		shadowed[name] = shadowed[name] || abbreviations[name]*3600 != int64(seconds)
 	}
 	return shadowed
+}
+
+// RedefinedZones returns the known abbreviations to which a database gives another offset. `seconds` has the database's offsets, by
+// their abbreviations in lower case.
+func RedefinedZones(seconds map[string]int64) (names []string) {
+	for name, hours := range abbreviations {
+		if seconds[name] != hours*3600 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
 }
 
 func sessionZone(name string) (*Zone, error) {

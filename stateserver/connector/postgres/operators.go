@@ -18,5 +18,5 @@ func OperatorOf(typ string, strategy int) string {
 		SELECT format('OPERATOR(%%s.%%s)', oprnamespace::regnamespace, oprname)
 		FROM bases JOIN pg_opclass ON opcintype = base AND opcdefault AND opcmethod = (SELECT oid FROM pg_am WHERE amname = 'btree')
 		JOIN pg_amop ON amopfamily = opcfamily AND amoplefttype = base AND amoprighttype = base AND amopstrategy = %d
-		JOIN pg_operator o ON o.oid = amopopr WHERE oprnamespace <> 'pg_catalog'::regnamespace), '%s')`, typ, strategy, plain)
+		JOIN pg_operator o ON o.oid = amopopr WHERE oprnamespace <> 'pg_catalog'::regnamespace), 'OPERATOR(pg_catalog.%s)')`, typ, strategy, plain)
 }

@@ -21,6 +21,10 @@ var planOIDs = map[planv1.Kind]int{
 	planv1.Kind_KIND_TIMESTAMPTZ: pgtype.TimestamptzOID, planv1.Kind_KIND_INTERVAL: pgtype.IntervalOID, planv1.Kind_KIND_JSONB: pgtype.JSONBOID,
 }
 
+// PlanTypeName is an SQL expression for the name of a type in plans. It needs the row of pg_type, and the columns `type` and `modifier`.
+const PlanTypeName = `CASE WHEN typnamespace <> 'pg_catalog'::regnamespace AND pg_type_is_visible(CASE typcategory WHEN 'A' THEN typelem ELSE type END)
+		THEN typnamespace::regnamespace::text || '.' ELSE '' END || format_type(type, modifier)`
+
 // planColumnsQuery resolves domains, and qualifies the names of types whatever the search path is. It reads the
 // locale of a collation through JSON, because the column's name depends on the server's version. 100 is the default collation.
 const planColumnsQuery = `WITH RECURSIVE walk (number, type, modifier) AS (
@@ -28,8 +32,7 @@ const planColumnsQuery = `WITH RECURSIVE walk (number, type, modifier) AS (
 	UNION ALL
 	SELECT number, typbasetype, greatest(modifier, typtypmod) FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd')
 SELECT json_build_object('name', attname, 'oid', type::int8, 'modifier', nullif(modifier, -1), 'enum', typtype = 'e',
-	'typename', CASE WHEN typnamespace <> 'pg_catalog'::regnamespace AND pg_type_is_visible(CASE typcategory WHEN 'A' THEN typelem ELSE type END)
-		THEN typnamespace::regnamespace::text || '.' ELSE '' END || format_type(type, modifier),
+	'typename', ` + PlanTypeName + `,
 	'labels', (SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = type),
 	'notnull', attnotnull AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = $1 AND contype = 'n' AND NOT convalidated AND attnum = ANY (conkey)),
 	'expression', (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = $1 AND adnum = attnum AND attgenerated <> ''),
@@ -65,6 +68,11 @@ func (c columnRow) planType() *planv1.Type {
 		}
 	}
 	return &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: c.TypeName, Modifier: c.Modifier, Collation: c.Collation}
+}
+
+// PlanType returns a type without its modifier, collation and labels.
+func PlanType(oid int, name string, isEnum bool) *planv1.Type {
+	return columnRow{OID: oid, TypeName: name, Enum: isEnum}.planType()
 }
 
 // PlanColumns returns the columns of the table or view with the given OID, in their order.

@@ -31,6 +31,9 @@ func (b *Binder) array(n *ast.Node, target *planv1.Type) (a array, err error) {
 		}
 	case n.GetAConst().GetSval() != nil:
 		a, err = arrayLiteral(n.GetAConst().GetSval().Sval)
+		if slices.ContainsFunc(a.elements, func(e *planv1.Expr) bool { return isConstant(e, value.Value{}) }) && !b.Resolved {
+			b.note(planv1.UseKind_USE_KIND_SETTING, "array_nulls")
+		}
 	case n.GetAArrayExpr() == nil:
 		err = errArray
 	case target == nil && len(n.GetAArrayExpr().Elements) == 0:
@@ -103,6 +106,7 @@ func (b *Binder) compareEach(name, junction string, left *planv1.Expr, a array) 
 	if err != nil {
 		return nil, err
 	}
+	b.NoteOperator(name, left, expr.Constant(value.Value{}, a.element))
 	if kindOf(model) != planv1.Kind_KIND_BOOL || expr.TakesArray(name) {
 		return nil, refusal.At(-1, "42809", "ANY and ALL need an operator that compares two values")
 	}

@@ -21,7 +21,13 @@ type Binder struct {
 	Resolve func(n *ast.Node) (*planv1.Expr, error)
 	// Enum returns an enum type, or nil if there is none. It may be nil.
 	Enum func(schema, name string) (*planv1.Type, error)
+	// Uses collects what the expressions assume of the database. It may be nil.
+	Uses *Uses
+	// Resolved is set for text that the database has printed, whose names are known to be built in.
+	Resolved bool
 
+	// current is the node that is being bound, or nil.
+	current *ast.Node
 	// unreachable is set within a branch that a constant rules out. A constant may fail there.
 	unreachable bool
 }
@@ -38,6 +44,17 @@ const (
 
 // Bind returns the expression of a node, with its constants folded. A bare literal has KIND_UNSPECIFIED.
 func (b *Binder) Bind(n *ast.Node) (*planv1.Expr, error) {
+	outer := b.current
+	b.current = n
+	e, err := b.resolveOrBind(n)
+	if err == nil {
+		b.noteNode(n, e)
+	}
+	b.current = outer
+	return e, err
+}
+
+func (b *Binder) resolveOrBind(n *ast.Node) (*planv1.Expr, error) {
 	if b.Resolve != nil {
 		if e, err := b.Resolve(n); e != nil || err != nil {
 			return e, err
@@ -120,6 +137,7 @@ func (b *Binder) apply(name string, args ...*planv1.Expr) (*planv1.Expr, error) 
 	if err != nil {
 		return nil, err
 	}
+	b.NoteOperator(name, args...)
 	return b.fold(e, args...)
 }
 
@@ -140,11 +158,13 @@ func (b *Binder) CommonType(construct string, all []*planv1.Expr, offset int32) 
 
 // CheckEquality refuses a type or collation by whose values Holdfast cannot group.
 func (b *Binder) CheckEquality(t *planv1.Type, offset int32) error {
+	b.note(planv1.UseKind_USE_KIND_OPERATOR_CLASS, "", t)
 	return located(expr.CheckEquality(b.Session, t), offset)
 }
 
 // CheckOrder refuses a type or collation whose values Holdfast cannot order.
 func (b *Binder) CheckOrder(t *planv1.Type, offset int32) error {
+	b.noteOrder(t)
 	return located(expr.CheckOrder(b.Session, t), offset)
 }
 

@@ -34,6 +34,7 @@ func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Ex
 		return nil, err
 	}
 	call.Arguments = args
+	b.noteTypes(e)
 	if expr.Name(e) == "collate" || !hasConstantValue(e) {
 		return e, expr.Check(b.Session, e)
 	}

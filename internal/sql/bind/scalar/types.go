@@ -61,6 +61,7 @@ func (b *Binder) elementType(n *ast.TypeName) (*planv1.Type, error) {
 func (b *Binder) namedType(parts []*ast.Node) (*planv1.Type, error) {
 	name, _ := builtinName(parts)
 	if kind, ok := typeKinds[name]; ok {
+		b.noteName(planv1.UseKind_USE_KIND_TYPE, parts)
 		return value.TypeOf(kind), nil
 	}
 	if b.Enum != nil && len(parts) <= 2 {
@@ -145,6 +146,7 @@ func (b *Binder) collate(n *ast.CollateClause) (*planv1.Expr, error) {
 		return nil, err
 	}
 	name, _ := builtinName(n.Collname)
+	b.noteName(planv1.UseKind_USE_KIND_COLLATION, n.Collname)
 	if name == "default" {
 		return expr.Collate(e, nil)
 	}

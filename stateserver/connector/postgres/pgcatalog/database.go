@@ -3,6 +3,7 @@
 package pgcatalog
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/settings"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -58,13 +60,25 @@ func Open(ctx context.Context, properties map[string]string, env *connector.Env)
 		return nil, d.explain(err)
 	}
 	if d.inspector, err = pgsource.NewInspector(d.pg, properties, env); err == nil {
-		err = d.explain(d.get(ctx, &d.info, infoQuery))
+		err = d.explain(d.readInfo(ctx))
 	}
 	if err != nil {
 		d.Close()
 		return nil, err
 	}
 	return d, nil
+}
+
+const zonesQuery = `SELECT json_object_agg(lower(abbrev), extract(epoch FROM utc_offset)::int) AS offsets FROM pg_timezone_abbrevs
+WHERE current_setting('timezone_abbreviations') <> 'Default'`
+
+func (d *Database) readInfo(ctx context.Context) error {
+	var zones struct{ Offsets map[string]int64 }
+	err := cmp.Or(d.get(ctx, &d.info, infoQuery), d.get(ctx, &zones, zonesQuery))
+	if err == nil && zones.Offsets != nil {
+		d.info.Session.RedefinedZones = value.RedefinedZones(zones.Offsets)
+	}
+	return err
 }
 
 // Close ends the connection.
@@ -102,9 +116,7 @@ func (d *Database) Table(ctx context.Context, schema, name string) (*catalog.Tab
 	if err == nil {
 		err = d.inspector.Describe(ctx, t)
 	}
-	if err == nil && found.IsView {
-		err = d.describeView(ctx, found.OID, t)
-	} else if err == nil {
+	if err == nil && !found.IsView {
 		t.Job, err = postgres.JobOf(ctx, d.pg, t.Schema, t.Name)
 	}
 	if err != nil {
@@ -129,34 +141,14 @@ func (d *Database) end(ctx context.Context) {
 	_ = d.pg.Exec(ctx, "ROLLBACK").Close() // the next query finds a broken connection
 }
 
-// viewQuery also finds a table whose policies apply to the view's owner, and so hide rows that the user could read directly.
-const viewQuery = `SELECT rtrim(pg_get_viewdef(v.oid), ';') AS definition, (
-	SELECT min(t.oid::regclass::text) FROM pg_rewrite w JOIN pg_depend ON classid = 'pg_rewrite'::regclass AND objid = w.oid
-	JOIN pg_class t ON refclassid = 'pg_class'::regclass AND t.oid = refobjid
-	WHERE ev_class = v.oid AND t.relrowsecurity AND NOT rolsuper AND NOT rolbypassrls
-		AND (t.relforcerowsecurity OR NOT pg_has_role(v.relowner, t.relowner, 'USAGE'))) AS policed,
-	has_any_column_privilege(v.oid, 'SELECT') AS readable
-FROM pg_class v JOIN pg_roles r ON r.oid = v.relowner WHERE v.oid = $1`
-
-// describeView sets the definition of a view, or says why the view cannot be replaced by its definition.
-func (d *Database) describeView(ctx context.Context, oid uint32, t *catalog.Table) error {
-	if err := d.pg.Exec(ctx, "SET LOCAL search_path = ''").Close(); err != nil {
-		return err
+// CheckUses implements [catalog.Database].
+func (d *Database) CheckUses(ctx context.Context, uses []*planv1.Use, tables []string) (*catalog.Conflict, error) {
+	defer d.end(ctx)
+	if err := d.pg.Exec(ctx, "BEGIN READ ONLY; SET LOCAL jit = off").Close(); err != nil {
+		return nil, d.explain(err)
 	}
-	var view struct {
-		Definition, Policed string
-		Readable            bool
-	}
-	err := d.get(ctx, &view, viewQuery, fmt.Sprint(oid))
-	switch name := postgres.QualifiedName(t.Schema, t.Name); {
-	case view.Policed != "":
-		t.Unfollowable = fmt.Sprintf("row security hides rows of %s from the view %s; name the table, and write the policy as a condition", view.Policed, name)
-	case !view.Readable:
-		t.Unfollowable = fmt.Sprintf("the user may not read the view %s; have its owner grant SELECT on it", name)
-	default:
-		t.Definition = view.Definition
-	}
-	return err
+	conflict, err := d.inspector.CheckUses(ctx, uses, tables)
+	return conflict, d.explain(err)
 }
 
 const namesQuery = `SELECT array_agg(DISTINCT relname) AS names FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace

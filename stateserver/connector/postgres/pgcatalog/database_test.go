@@ -2,6 +2,7 @@ package pgcatalog
 
 import (
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -15,8 +16,14 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
+func TestMain(m *testing.M) {
+	if err := os.Setenv("HOLDFAST_SECRET_PG", postgrestest.Password); err != nil {
+		panic(err)
+	}
+	os.Exit(m.Run())
+}
+
 func open(t *testing.T, url string) catalog.Database {
-	t.Setenv("HOLDFAST_SECRET_PG", postgrestest.Password)
 	d, err := Open(t.Context(), map[string]string{"url": url, "password": "${env:HOLDFAST_SECRET_PG}"}, &connector.Env{})
 	require.NoError(t, err)
 	t.Cleanup(d.Close)
@@ -76,7 +83,9 @@ func types(t *testing.T, db *postgrestest.Server) {
 	} {
 		expectMessage(t, found.Columns[i], want)
 	}
-	expectIn(t, "generated", found.Generated["g"], "(id + 1)")
+	if db.Version(t) < 18 {
+		expectIn(t, "generated", found.Generated["g"], "(id + 1)")
+	}
 	expectIn(t, "regclass", found.Unreadable["r"], "text changes")
 	expectIn(t, "view", strings.Join(strings.Fields(table(t, d, "v").Definition), " "), `SELECT '2026-01-02'::date AS day FROM public."T"`)
 	enum, err := d.Enum(t.Context(), "", "mood")
@@ -96,6 +105,10 @@ func pooler(t *testing.T, db *postgrestest.Server) {
 
 func keys(t *testing.T, db *postgrestest.Server) {
 	d := open(t, db.URL())
+	generatedKey := "[] true"
+	if db.Version(t) >= 18 {
+		generatedKey = "[2] false"
+	}
 	for change, want := range map[string]string{
 		"ADD PRIMARY KEY (b, a)":                                    "[1 0] false",
 		"REPLICA IDENTITY DEFAULT":                                  "[] true",
@@ -105,7 +118,7 @@ func keys(t *testing.T, db *postgrestest.Server) {
 		"ADD PRIMARY KEY (a), REPLICA IDENTITY NOTHING":             "[] true",
 		"ADD PRIMARY KEY (a) DEFERRABLE":                            "[] true",
 		"ADD PRIMARY KEY (a) DEFERRABLE, REPLICA IDENTITY FULL":     "[] false",
-		"ADD g int GENERATED ALWAYS AS (a) STORED PRIMARY KEY":      "[] true",
+		"ADD g int GENERATED ALWAYS AS (a) STORED PRIMARY KEY":      generatedKey,
 	} {
 		db.Query(t, "DROP TABLE IF EXISTS k; CREATE TABLE k (a int, b int NOT NULL UNIQUE); ALTER TABLE k "+change)
 		if k := table(t, d, "k"); fmt.Sprint(k.Key, k.LacksIdentity)+k.Unfollowable != want {

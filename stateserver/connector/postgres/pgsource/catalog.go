@@ -33,6 +33,8 @@ type table struct {
 	Edits int64
 	// `labels` has the present labels of the enum columns that a SQL job uses.
 	labels map[string][]string
+	// `computed` has the generated columns that a SQL job computes itself.
+	computed []generatedColumn
 }
 
 // A typeMark stands for a part of a type that can be altered so that stored values get another text.
@@ -102,7 +104,7 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 	ARRAY(SELECT attname FROM unnest((k.indkey::int2[])[0:k.indnkeyatts - 1]) WITH ORDINALITY u (number, place)
 		JOIN pg_attribute ON attrelid = c.oid AND attnum = number ORDER BY place) AS key,
 	ARRAY(SELECT json_build_object('name', attname, 'number', attnum, 'type', atttypid::int8, 'version', a.xmin::text,
-			'cast', format_type(atttypid, -1), 'collation', ' COLLATE ' || nullif(attcollation, 0)::regcollation,
+			'cast', format_type(atttypid, -1), 'collation', ' COLLATE ' || nullif(attcollation, 0)::regcollation::text,
 			'generated', attgenerated <> '', 'notnull', attnotnull, 'readable', has_column_privilege(c.oid, attnum, 'SELECT'),
 			'virtual', attgenerated = 'v', 'equal', ` + postgres.OperatorOf("atttypid", postgres.Equal) + `,
 			'greater', ` + postgres.OperatorOf("atttypid", postgres.Greater) + `,
@@ -118,8 +120,8 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 			'logged', p.relpersistence = 'p' AND p.relkind IN ('r', 'p'), 'rows', CASE p.relkind WHEN 'r' THEN greatest(p.reltuples, 0) END)
 		FROM tree JOIN pg_class p ON p.oid = tree.oid ORDER BY depth, p.oid) AS parts,
 	ARRAY(SELECT json_build_object('column', attname, 'type', type::regtype::text, 'oid', type::text, 'id', id, 'version', version) FROM used, LATERAL (
-		SELECT 'e' || e.oid, e.xmin::text FROM pg_enum e WHERE enumtypid = type
-		UNION ALL SELECT 'c' || type, string_agg(a.attnum || ':' || a.atttypid, ',' ORDER BY a.attnum)
+		SELECT 'e' || e.oid::text, e.xmin::text FROM pg_enum e WHERE enumtypid = type
+		UNION ALL SELECT 'c' || type::text, string_agg(a.attnum::text || ':' || a.atttypid::text, ',' ORDER BY a.attnum)
 		FROM pg_type t JOIN pg_attribute a ON a.attrelid = typrelid WHERE t.oid = type AND a.attnum > 0 HAVING count(*) > 0) m (id, version)) AS types
 FROM root JOIN pg_class c ON c.oid = root.oid JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary`

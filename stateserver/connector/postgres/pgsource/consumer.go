@@ -20,8 +20,8 @@ type rules interface {
 	compare(was *shape, t *table) *gap
 	// `shares` divides tables among the source's publications.
 	shares(tables []*table) []share
-	// checkSlot refuses a new job that could not get its slot.
-	checkSlot(ctx context.Context, db *session) error
+	// checkNewJob refuses a new job that could not get its slot, or could not read the rows that its tables have.
+	checkNewJob(ctx context.Context, db *session, tables []*table) error
 	// newConsumer returns the consumer for a new reader.
 	newConsumer(r *reader) consumer
 }
@@ -48,7 +48,7 @@ type pacer interface {
 // A gapHandler decides how a job meets changes of the catalog, and changes that the slot has not delivered.
 type gapHandler interface {
 	// checkDefinitions checks what the job assumes besides its tables. The reader calls it when it connects, before it changes anything.
-	checkDefinitions(ctx context.Context) error
+	checkDefinitions(ctx context.Context, tables []*table) error
 	// noteTable takes each new description of a table.
 	noteTable(t *table)
 	// onGap returns the error with which the reader disconnects at a gap.

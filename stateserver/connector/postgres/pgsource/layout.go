@@ -51,6 +51,8 @@ type layout struct {
 	micros int64
 	// `sql` is the buffer for the records of a SQL job. It is nil for a program.
 	sql *sqltuple.Record
+	// `check` is an expression that queries select after the columns, or "".
+	check string
 }
 
 // A field is one column in a record.
@@ -64,6 +66,8 @@ type field struct {
 	normalize rows.Normalizer
 	declared  *rows.Type
 	required  bool
+	// `longest` is the length of a varchar in the plan of a SQL job, or 0.
+	longest int
 }
 
 func (f *field) absentIn(row tuple) bool {
@@ -82,6 +86,10 @@ func (l *layout) blankRow() (row tuple, names []string) {
 	for _, name := range l.columns {
 		row = append(row, &pglogrepl.TupleDataColumn{})
 		names = append(names, quote(name))
+	}
+	if l.check != "" {
+		row = append(row, &pglogrepl.TupleDataColumn{})
+		names = append(names, l.check)
 	}
 	return row, names
 }

@@ -43,7 +43,7 @@ func (r *programConsumer) receive(ctx context.Context, limit int, until lsn) (re
 func (r *programConsumer) reset() { clear(r.types) }
 
 // checkDefinitions implements gapHandler. A program depends only on its tables.
-func (*programConsumer) checkDefinitions(context.Context) error { return nil }
+func (*programConsumer) checkDefinitions(context.Context, []*table) error { return nil }
 
 // chunkEncoder implements recordWriter. A row that does not fit the program's type fails only its own record.
 func (*programConsumer) chunkEncoder(t *followed) func([]byte, tuple) (record, error) {

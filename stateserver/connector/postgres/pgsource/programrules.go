@@ -60,8 +60,8 @@ func (t *table) chooseKey() {
 	}
 }
 
-// checkSlot implements `rules`.
-func (c programRules) checkSlot(ctx context.Context, db *session) error {
+// checkNewJob implements `rules`.
+func (c programRules) checkNewJob(ctx context.Context, db *session, _ []*table) error {
 	found, err := c.readSlot(ctx, db)
 	if err != nil || c.Slot == "" {
 		return err

@@ -98,6 +98,13 @@ func (p publication) breaksUpdates(tables []*table) bool {
 	return p.LacksGenerated && slices.ContainsFunc(tables, func(t *table) bool { return p.Members[t.OID].Columns == nil && t.identifiedByGenerated() })
 }
 
+// needsGenerated reports whether the publication must get the stored generated columns, for the application's updates or for the job.
+func (c *config) needsGenerated(p publication, tables []*table) bool {
+	return p.breaksUpdates(tables) || p.LacksGenerated && slices.ContainsFunc(tables, func(t *table) bool {
+		return slices.ContainsFunc(t.Columns, func(col column) bool { return col.Generated && c.rules.reads(t, col.Name) })
+	})
+}
+
 // planPublication returns the statements that make the publication fit, or an error with those statements if the source may not run
 // them.
 func (c *config) planPublication(ctx context.Context, db *session, s server, tables []*table) (statements string, _ error) {
@@ -133,7 +140,7 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 	default:
 		var steps []string
 		fits := p.Complete && (p.ViaRoot || !slices.ContainsFunc(tables, (*table).partitioned))
-		if p.breaksUpdates(tables) {
+		if c.needsGenerated(p, tables) {
 			steps = append(steps, fmt.Sprintf("ALTER PUBLICATION %s SET (%s);", name, withGenerated))
 			if fits && may { // no change was missed, so no reader may take this for a gap
 				steps = append(steps, fmt.Sprintf("COMMENT ON PUBLICATION %s IS '%s';", name, sameVersion+p.Version))

@@ -77,7 +77,7 @@ func (c *config) checkSetUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.rules.checkSlot(ctx, db)
+	return c.rules.checkNewJob(ctx, db, tables)
 }
 
 // checkExcluded refuses a misspelled name in exclude-columns, which would let the column through.

@@ -64,6 +64,8 @@ type config struct {
 	name string
 	// publishesInserts is set in the copy that stands for a SQL job's second publication; see `shares`.
 	publishesInserts bool
+	// `probes` is set before the submission has given tables their replica identity.
+	probes bool
 }
 
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)

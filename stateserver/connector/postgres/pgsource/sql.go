@@ -11,9 +11,10 @@ import (
 // sqlConsumer emits the tuples and statuses of a SQL job, and heals gaps by reading tables again.
 type sqlConsumer struct {
 	*reader
-	rules  *sqlRules
-	scan   scan
-	status status
+	rules         *sqlRules
+	scan          scan
+	status        status
+	usesCheckedAt time.Time
 }
 
 // newConsumer implements `rules`.
@@ -66,6 +67,11 @@ func (r *sqlConsumer) readTable(ctx context.Context, t *followed) error {
 
 // receive implements pacer.
 func (r *sqlConsumer) receive(ctx context.Context, limit int, until lsn) (ready bool, _ error) {
+	if time.Since(r.usesCheckedAt) >= r.Catalog {
+		if err := r.checkUses(ctx); err != nil {
+			return false, err
+		}
+	}
 	stopped, err := r.keepStop(ctx)
 	if err == nil && !stopped {
 		r.decoder.seeksCommits = true
@@ -81,8 +87,22 @@ func (r *sqlConsumer) reset() {
 }
 
 // checkDefinitions implements gapHandler.
-func (r *sqlConsumer) checkDefinitions(ctx context.Context) error {
-	return r.rules.checkViews(ctx, r.db)
+func (r *sqlConsumer) checkDefinitions(ctx context.Context, tables []*table) error {
+	for i := 0; i < len(tables) && r.rules.assumptions == nil; i++ {
+		if err := tables[i].checkOlderPlan(r.formerShape(tables[i])); err != nil {
+			return err
+		}
+	}
+	if err := r.rules.checkViews(ctx, r.db); err != nil {
+		return err
+	}
+	return r.checkUses(ctx)
+}
+
+// checkUses checks the names in the query. The fingerprint does not cover them all, so this also runs once in each catalog.interval.
+func (r *sqlConsumer) checkUses(ctx context.Context) error {
+	r.usesCheckedAt = time.Now()
+	return r.rules.checkUses(ctx, r.db)
 }
 
 // noteTable implements gapHandler. A SQL job has no advice to give.

@@ -24,6 +24,7 @@ const (
 		INSERT INTO t VALUES (1, 1), (2, 2)`
 	partedTable = `CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF t FOR VALUES IN (1);
 		CREATE TABLE two (LIKE t); INSERT INTO t VALUES (1, 1); INSERT INTO two VALUES (2, 2)`
+	swapColumns  = "ALTER TABLE t RENAME n TO x; ALTER TABLE t RENAME unused TO n; ALTER TABLE t RENAME x TO unused; "
 	keylessTable = "CREATE TABLE t (unused int); INSERT INTO t VALUES (1), (1), (2)"
 	fullTable    = keylessTable + "; ALTER TABLE t REPLICA IDENTITY FULL"
 )
@@ -51,6 +52,8 @@ var healedCases = map[string]struct {
 	"Attached":        {partedTable, "ALTER TABLE t ATTACH PARTITION two DEFAULT; UPDATE t SET n = 0", 1},
 	"Detached":        {partedTable, "ALTER TABLE t DETACH PARTITION one", 1},
 	"NoColumns":       {fullTable, "UPDATE t SET unused = 3 WHERE unused = 2; DELETE FROM t WHERE unused = 1; INSERT INTO t VALUES (4)", 0},
+	"SwappedAndBack":  {plainTable, swapColumns + "UPDATE t SET s = 'x', n = 7; " + swapColumns, 1},
+	"ReplacedAndBack": {plainTable, "ALTER TABLE t RENAME i TO x; ALTER TABLE t ADD i interval; UPDATE t SET n = 7; ALTER TABLE t DROP i; ALTER TABLE t RENAME x TO i", 1},
 	"DeferrableKey": {
 		"CREATE TABLE t (id int PRIMARY KEY DEFERRABLE, n int); ALTER TABLE t REPLICA IDENTITY FULL; INSERT INTO t VALUES (1, 1), (2, 2)",
 		"UPDATE t SET id = 3 - id", 0,
@@ -59,15 +62,14 @@ var healedCases = map[string]struct {
 
 // P15. After each of these, the table's updates must still work.
 var rebuiltCases = map[string]struct{ table, statement string }{
-	"Dropped":    {plainTable, "ALTER TABLE t DROP n"},
-	"Retyped":    {plainTable, "ALTER TABLE t ALTER n TYPE text; UPDATE t SET n = 'x'"},
-	"Collated":   {plainTable, `ALTER TABLE t ALTER s TYPE text COLLATE "POSIX"`},
-	"Nullable":   {plainTable, "ALTER TABLE t ALTER n DROP NOT NULL"},
-	"OtherKey":   {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)"},
-	"NoKey":      {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey"},
-	"NotFull":    {fullTable, "ALTER TABLE t REPLICA IDENTITY DEFAULT"},
-	"Expression": {plainTable, "ALTER TABLE t ALTER unused_twice DROP EXPRESSION"},
-	"Reordered":  {plainTable, "ALTER TYPE mood RENAME VALUE 'sad' TO 'x'; ALTER TYPE mood ADD VALUE 'sad'"},
+	"Dropped":   {plainTable, "ALTER TABLE t DROP n"},
+	"Retyped":   {plainTable, "ALTER TABLE t ALTER n TYPE text; UPDATE t SET n = 'x'"},
+	"Collated":  {plainTable, `ALTER TABLE t ALTER s TYPE text COLLATE "POSIX"`},
+	"Nullable":  {plainTable, "ALTER TABLE t ALTER n DROP NOT NULL"},
+	"OtherKey":  {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)"},
+	"NoKey":     {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey"},
+	"NotFull":   {fullTable, "ALTER TABLE t REPLICA IDENTITY DEFAULT"},
+	"Reordered": {plainTable, "ALTER TYPE mood RENAME VALUE 'sad' TO 'x'; ALTER TYPE mood ADD VALUE 'sad'"},
 }
 
 func TestSQL(t *testing.T) {
@@ -90,7 +92,7 @@ func TestSQL(t *testing.T) {
 	}
 	for name, c := range rebuiltCases {
 		cases[name] = func(t *testing.T, db *postgrestest.Server) {
-			sqlNeedsRebuild(newSQLJob(t, db, c.table, "t"), c.statement)
+			sqlNeedsRebuild(newSQLJob(t, db, c.table, "t"), c.statement, "planned again")
 		}
 	}
 	for name, test := range cases {
@@ -101,7 +103,7 @@ func TestSQL(t *testing.T) {
 	}
 }
 
-func sqlNeedsRebuild(j *sqlJob, statement string) {
+func sqlNeedsRebuild(j *sqlJob, statement, advice string) {
 	j.settle()
 	j.exec(statement)
 	end := j.logEnd()
@@ -110,8 +112,8 @@ func sqlNeedsRebuild(j *sqlJob, statement string) {
 		err = j.advance()
 		return err != nil || j.openAt() >= end
 	})
-	if !errors.Is(err, source.ErrNeedsRepair) || !strings.Contains(err.Error(), "--rebuild") {
-		j.t.Fatalf("the source says %v, want a suspension that names --rebuild", err)
+	if !errors.Is(err, source.ErrNeedsRepair) || !strings.Contains(err.Error(), advice) {
+		j.t.Fatalf("the source says %v, want a suspension with %q", err, advice)
 	}
 	j.exec("UPDATE t SET unused = 0")
 }
@@ -215,7 +217,7 @@ func sqlUsersPublication(t *testing.T, db *postgrestest.Server) {
 
 func sqlHugeRow(t *testing.T, db *postgrestest.Server) {
 	j := newSQLJob(t, db, plainTable, "t")
-	sqlNeedsRebuild(j, "UPDATE t SET s = repeat('x', 17000000) WHERE id = 1")
+	sqlNeedsRebuild(j, "UPDATE t SET s = repeat('x', 17000000) WHERE id = 1", "--rebuild")
 	j.save()
 	j.exec("UPDATE t SET s = 'x'")
 	j.restore()

@@ -3,8 +3,10 @@ package pgsource
 import (
 	"bytes"
 	"context"
+	"errors"
 	"hash/crc32"
 	"slices"
+	"unicode/utf8"
 
 	"github.com/jackc/pglogrepl"
 
@@ -18,7 +20,7 @@ const opClear = 't'
 
 // newLayout returns the layout whose fields are the plan's columns. It is not `identified` if one is missing or has another type than now.
 func (*sqlConsumer) newLayout(_ context.Context, t *table, columns []column) (*layout, error) {
-	l := &layout{sent: len(columns), table: t.Name, sql: &sqltuple.Record{Table: t.plan.index}}
+	l := &layout{sent: len(columns), table: t.Name, sql: &sqltuple.Record{Table: t.plan.index}, check: t.staleColumn()}
 	for _, c := range columns {
 		l.columns = append(l.columns, c.Name)
 	}
@@ -27,7 +29,10 @@ func (*sqlConsumer) newLayout(_ context.Context, t *table, columns []column) (*l
 		if i < 0 || columns[i].Type != t.column(c.Name).Type {
 			return l, nil
 		}
-		l.fields = append(l.fields, field{column: c.Name, index: i, required: c.NotNull, encode: func(dst, text []byte) []byte { return append(dst, text...) }})
+		l.fields = append(l.fields, field{
+			column: c.Name, index: i, required: c.NotNull, longest: varcharLength(c.Type),
+			encode: func(dst, text []byte) []byte { return append(dst, text...) },
+		})
 	}
 	for _, name := range t.Key {
 		l.key = append(l.key, *l.field(name))
@@ -47,8 +52,18 @@ func (l *layout) sqlRecord(dst []byte, op sqltuple.Op, old, row tuple) record {
 		rec.err = needsUser("the columns that the job uses have more than %d MiB in a row of %s; shorten or delete that row and resume the job, "+
 			"or leave the column out and submit the query with --rebuild", rows.MaxRecord>>20, l.table)
 	}
+	for i, v := range l.sql.New {
+		if f := &l.fields[i]; f.longest > 0 && len(v.Text) > f.longest && utf8.RuneCount(v.Text) > f.longest {
+			rec.err = outgrown{needsRebuild("the column %q of %s was widened, and now has a value of more than %d characters", f.column, l.table, f.longest)}
+		}
+	}
 	return rec
 }
+
+// `outgrown` says that a value does not fit the type that its column had when the job was planned.
+type outgrown struct{ error }
+
+func (e outgrown) Unwrap() error { return e.error }
 
 func (l *layout) appendFields(dst []sqltuple.Field, row tuple) []sqltuple.Field {
 	for i := 0; row != nil && i < len(l.fields); i++ {
@@ -80,6 +95,11 @@ func (r *sqlConsumer) split(ctx context.Context, e *event) (err error) {
 		return nil
 	}
 	r.status.doubts = r.status.doubts || t.relation != e.relation || t.Grown
+	if t.relation != e.relation {
+		if err := r.checkColumnNames(ctx, e); err != nil {
+			return err
+		}
+	}
 	if c.layout, err = r.layoutOf(ctx, t, e.relation); err != nil {
 		return err
 	}
@@ -143,6 +163,9 @@ func (*sqlConsumer) withoutRow(c *change) { c.complete(make([][]byte, len(c.miss
 // chunkEncoder implements recordWriter. A SQL job cannot skip a row.
 func (*sqlConsumer) chunkEncoder(t *followed) func([]byte, tuple) (record, error) {
 	return func(dst []byte, row tuple) (record, error) {
+		if t.current.check != "" && row[len(row)-1].Data != nil {
+			return record{text: dst}, t.staleError(row[len(row)-1].Data)
+		}
 		rec := t.current.sqlRecord(dst, sqltuple.Insert, nil, row)
 		return rec, rec.err
 	}
@@ -168,6 +191,9 @@ func (r *sqlConsumer) emitChange(b *source.Batch, c *change) error {
 		r.state.Fetched = append(r.state.Fetched, l.keyHash(c.key))
 	}
 	rec := l.sqlRecord(r.scratch[:0], op, old, c.after)
+	if rec.err != nil && errors.As(rec.err, new(outgrown)) {
+		return rec.err
+	}
 	if rec.err != nil { // the row may be shorter by now, and otherwise the reading stops the job
 		return r.spoil(c.table, "one of its changes was too large")
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -53,6 +54,9 @@ func (c *sqlRules) plannedGap(was *shape, t *table) *gap {
 	}
 	if c.Publication != "" && was.Parts[t.OID].File != t.Parts[0].File { // a publication of all tables lets a table be unlogged for a while
 		return gapOf(gapRewritten, "the table %s was rewritten", t.Name)
+	}
+	if name := t.rewrittenColumn(was); name != "" {
+		return gapOf(gapRewritten, "the generated column %q of %s was altered", name, t.Name)
 	}
 	for _, m := range t.Types { // checkLabels does not look into arrays and composite types
 		if _, isEnum := t.labels[m.Column]; !isEnum && was.Types[m.ID] == "" && t.plan.uses(m.Column) {
@@ -112,4 +116,35 @@ func (r *sqlConsumer) checkLabels(ctx context.Context, l *layout, e *event) erro
 		return err
 	}
 	return r.spoil(e.table, "the label of an enum was renamed")
+}
+
+// checkColumnNames finds a used column whose name belonged to another column at the time of an event. The slot has only names, so if
+// those differ from today's, no used column may have been altered since.
+func (r *sqlConsumer) checkColumnNames(ctx context.Context, e *event) error {
+	t := e.table
+	if ordered, known := t.compareNames(e.relation); ordered && known {
+		return nil
+	}
+	if err := r.checkCatalog(ctx); err != nil {
+		return err
+	}
+	isAltered := slices.ContainsFunc(t.Columns, func(c column) bool {
+		version, err := strconv.ParseUint(c.Version, 10, 32)
+		return t.plan.uses(c.Name) && (err != nil || !xid(version).precedes(e.xid))
+	})
+	if ordered, known := t.compareNames(e.relation); ordered && (known || !isAltered) {
+		return nil
+	}
+	return r.spoil(t, "its columns had other names for a while")
+}
+
+// compareNames reports whether the columns of a description are in the table's order, and whether the table has them all.
+func (t *table) compareNames(m *pglogrepl.RelationMessage) (ordered, known bool) {
+	var numbers []int
+	for _, sent := range m.Columns {
+		if c := t.column(sent.Name); c != nil {
+			numbers = append(numbers, c.Number)
+		}
+	}
+	return slices.IsSorted(numbers), len(numbers) == len(m.Columns)
 }

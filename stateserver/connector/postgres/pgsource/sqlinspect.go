@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/settings"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
@@ -34,8 +35,8 @@ func NewInspector(pg *pgconn.PgConn, properties map[string]string, env *connecto
 	return in, err
 }
 
-// Describe completes a table of which the schema and the name are set. It sets Columns, Key, Generated and the fields that say what
-// cannot be read.
+// Describe completes a table of which the schema and the name are set. It sets Columns, Key, Generated, Definition and the fields that
+// say what cannot be read. It must run in a transaction, whose search path it may change.
 func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 	t, columns, err := describeExactly(ctx, in.db, postgres.QualifiedName(out.Schema, out.Name))
 	if err != nil {
@@ -44,6 +45,10 @@ func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 	if len(columns) != len(t.Columns) {
 		return fmt.Errorf("the table %s was altered meanwhile; try again", t.Name)
 	}
+	generated, err := in.config.generatedColumns(ctx, in.db, t)
+	if err != nil {
+		return err
+	}
 	out.Unreadable = map[string]string{}
 	out.Generated = map[string]string{}
 	for i, c := range columns {
@@ -51,12 +56,15 @@ func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 		if why := in.config.whyUnreadable(t, t.Columns[i], c.Type); why != "" {
 			out.Unreadable[c.Name] = why
 		}
-		if c.Expression != "" {
+		if g, ok := generated[c.Name]; ok && !g.Published {
 			out.Generated[c.Name] = c.Expression
+			if why := g.obstacle(); why != "" {
+				out.Unreadable[c.Name] = why
+			}
 		}
 	}
 	if t.Kind == "v" {
-		return nil
+		return in.describeView(ctx, out)
 	}
 	setKey(out, t)
 	out.MayGetIdentity = out.LacksIdentity && in.config.Publication == "" && t.mayGetIdentity()
@@ -66,6 +74,24 @@ func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 		return nil
 	}
 	return err
+}
+
+func (in *Inspector) describeView(ctx context.Context, out *catalog.Table) error {
+	if err := in.db.exec(ctx, "SET LOCAL search_path = ''"); err != nil {
+		return err
+	}
+	var v inlinedView
+	err := in.db.get(ctx, &v, viewQuery, out.QuotedName())
+	out.Unfollowable = v.obstacle(out.QuotedName())
+	if out.Unfollowable == "" {
+		out.Definition = v.Definition
+	}
+	return err
+}
+
+// CheckUses is like [catalog.Database.CheckUses].
+func (in *Inspector) CheckUses(ctx context.Context, uses []*planv1.Use, tables []string) (*catalog.Conflict, error) {
+	return findConflict(ctx, in.db, uses, tables)
 }
 
 // setKey chooses the first logged key whose columns can be read.
@@ -142,7 +168,7 @@ func (in *Inspector) checkServer(ctx context.Context) error {
 		return needsUser("%s", text)
 	}
 	db.close()
-	return c.rules.checkSlot(ctx, in.db)
+	return c.rules.checkNewJob(ctx, in.db, nil)
 }
 
 // Probe checks the set-up of a SQL job's source when the job is submitted, and changes nothing. A database that is away is no error.
@@ -151,6 +177,7 @@ func (Connector) Probe(ctx context.Context, spec connector.Spec, env *connector.
 	if err != nil {
 		return err
 	}
+	c.probes = true
 	if err = c.checkSetUp(ctx); err == nil || stopsJob(err) {
 		return err
 	}

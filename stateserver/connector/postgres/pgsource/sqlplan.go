@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
@@ -73,6 +74,9 @@ func (c *sqlRules) describe(ctx context.Context, db *session, name string) (*tab
 	if err := c.checkFollowable(t); err != nil {
 		return nil, err
 	}
+	if c.probes && len(t.plan.Key) == 0 && !t.insertsOnly() && t.mayGetIdentity() {
+		t.Parts[0].Identity = identityFull
+	}
 	if err := t.takePlannedKey(); err != nil {
 		return nil, err
 	}
@@ -86,6 +90,9 @@ func (c *sqlRules) describe(ctx context.Context, db *session, name string) (*tab
 		}
 	}
 	if err := t.checkPlannedColumns(columns); err != nil {
+		return nil, err
+	}
+	if err := c.checkGenerated(ctx, db, t, columns); err != nil {
 		return nil, err
 	}
 	if t.insertsOnly() {
@@ -174,7 +181,7 @@ func (t *table) takePlannedKey() error {
 }
 
 func needsRebuild(format string, args ...any) error {
-	return needsUser("%s; submit the query again with `holdfast sql --rebuild`, or restore the table's definition and resume the job", fmt.Sprintf(format, args...))
+	return needsUser("%s; the job cannot continue until its query is planned again, or the change is undone", fmt.Sprintf(format, args...))
 }
 
 // checkPlannedColumns refuses a table in which a column is no longer what the plan has assumed.
@@ -185,9 +192,9 @@ func (t *table) checkPlannedColumns(columns []postgres.PlanColumn) error {
 	}
 	for _, was := range t.plan.Columns {
 		switch now, exists := byName[was.Name]; {
-		case !exists || now.Expression != "":
+		case !exists:
 			return needsRebuild("the column %q of %s was dropped or renamed", was.Name, t.Name)
-		case !sameType(was.Type, now.Type):
+		case !sameType(withoutLength(was.Type), withoutLength(now.Type)):
 			return needsRebuild("the type or the collation of the column %q of %s has changed", was.Name, t.Name)
 		case was.NotNull && !now.NotNull:
 			return needsRebuild("the column %q of %s has lost NOT NULL, on which the job relies", was.Name, t.Name)
@@ -199,6 +206,45 @@ func (t *table) checkPlannedColumns(columns []postgres.PlanColumn) error {
 		}
 	}
 	return nil
+}
+
+// varcharLength returns the n of varchar(n), or 0 for any other type.
+func varcharLength(t *planv1.Type) int {
+	if t.Kind != planv1.Kind_KIND_VARCHAR || t.Modifier == nil {
+		return 0
+	}
+	return int(t.GetModifier() - value.ModifierBias)
+}
+
+// withoutLength drops the length of a varchar. Another length does not matter until a value exceeds the planned one.
+func withoutLength(t *planv1.Type) *planv1.Type {
+	if varcharLength(t) == 0 {
+		return t
+	}
+	return &planv1.Type{Kind: t.Kind, Collation: t.Collation}
+}
+
+// checkOlderPlan stands in for the assumptions that a plan of release 0.4.0 lacks. Such a plan may name any label, and does not say which
+// types its generated columns had. `was` may be nil.
+func (t *table) checkOlderPlan(was *shape) error {
+	if was == nil {
+		return nil
+	}
+	for _, m := range t.Types {
+		_, isEnum := t.labels[m.Column]
+		if version, known := was.Types[m.ID]; isEnum && known && version != m.Version && t.lacksPlannedLabel(m.Column) {
+			return needsRebuild("a label of the enum %s was renamed, and the query may name that label", m.Type)
+		}
+	}
+	if name := t.rewrittenColumn(was); name != "" {
+		return needsUser("the generated column %q of %s was altered; submit the query again with `holdfast sql --rebuild`", name, t.Name)
+	}
+	return nil
+}
+
+func (t *table) lacksPlannedLabel(column string) bool {
+	isGone := func(label string) bool { return !slices.Contains(t.labels[column], label) }
+	return slices.ContainsFunc(t.plan.Columns, func(c *planv1.Column) bool { return c.Name == column && slices.ContainsFunc(c.Type.Labels, isGone) })
 }
 
 // sameType reports whether a plan for one type also fits the other. The labels of an enum may differ, if the common ones keep their order.

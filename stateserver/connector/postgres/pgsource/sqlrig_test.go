@@ -60,7 +60,7 @@ func (j *sqlJob) rebuild(tables string) {
 		})
 		j.savedReplica = append(j.savedReplica, map[string][]string{})
 	}
-	j.spec.SQL = &planv1.Operator{Kind: &planv1.Operator_Source{Source: &planv1.Source{Relations: j.relations}}}
+	j.spec.SQL = &planv1.Operator{Kind: &planv1.Operator_Source{Source: &planv1.Source{Relations: j.relations, Assumptions: &planv1.Assumptions{}}}}
 	require.NoError(j.t, Connector{}.Probe(j.t.Context(), j.spec, &connector.Env{}))
 	j.restore()
 }

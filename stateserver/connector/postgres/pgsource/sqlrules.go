@@ -16,6 +16,8 @@ type sqlRules struct {
 	plans map[string]*planned
 	// `views` has the digests of the views that the job has inlined, by their names.
 	views map[string]string
+	// `assumptions` is nil in a plan of release 0.4.0.
+	assumptions *planv1.Assumptions
 }
 
 // newSQLRules takes the tables from the plan of a SQL job, and refuses the properties that would hide changes from that job.
@@ -25,7 +27,7 @@ func newSQLRules(c *config, plan *planv1.Source) (*sqlRules, error) {
 		return nil, errors.New("a SQL job needs all rows and all changes of its tables; remove the options scan.startup.mode, emit, " +
 			"exclude-columns, on-update, on-delete, on-truncate and after-gap")
 	}
-	s := &sqlRules{config: c, plans: map[string]*planned{}, views: plan.GetViews()}
+	s := &sqlRules{config: c, plans: map[string]*planned{}, views: plan.GetViews(), assumptions: plan.GetAssumptions()}
 	c.spec.Topics = nil
 	for i, relation := range plan.GetRelations() {
 		name := postgres.QualifiedName(relation.Schema, relation.Name)
@@ -62,6 +64,16 @@ func (c *sqlRules) shares(tables []*table) []share {
 		{c.config, slices.DeleteFunc(slices.Clone(tables), (*table).insertsOnly), true},
 		{&inserts, slices.DeleteFunc(slices.Clone(tables), func(t *table) bool { return !t.insertsOnly() }), true},
 	}
+}
+
+// checkNewJob implements `rules`.
+func (c *sqlRules) checkNewJob(ctx context.Context, db *session, tables []*table) error {
+	for _, t := range tables {
+		if err := t.probeStoredValues(ctx, db); err != nil {
+			return err
+		}
+	}
+	return c.checkSlot(ctx, db)
 }
 
 // checkSlot refuses a server that has no room for the source's slot. A slot whose name begins with the source's name may be reused.

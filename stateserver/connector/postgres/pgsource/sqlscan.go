@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 )
 
 // scanLimits lets a scan take as long as the job needs, unless the job takes no row for minutes.
@@ -95,14 +94,15 @@ func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) 
 	s := &r.scan
 	defer s.watch(ctx)()
 	row, _ := s.table.current.blankRow()
+	encode := r.chunkEncoder(s.table)
 	for b.Len() < limit && b.Bytes() < batchBytes {
 		if !s.rows.NextRow() {
 			return s.finish(ctx)
 		}
 		row.set(s.rows.Values())
-		rec := s.table.current.sqlRecord(r.scratch[:0], sqltuple.Insert, nil, row)
-		if rec.err != nil {
-			return rec.err
+		rec, err := encode(r.scratch[:0], row)
+		if err != nil {
+			return err
 		}
 		r.scratch = r.emit(b, rec)
 		s.table.Reading.Rows++

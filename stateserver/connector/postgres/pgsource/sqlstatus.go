@@ -71,10 +71,13 @@ const fingerprintQuery = `SELECT (SELECT to_json(q) FROM (` + snapshotQuery + `)
 	UNION ALL SELECT concat('h', inhrelid, '/', xmin) FROM pg_inherits WHERE inhparent = ANY ($2::oid[])
 	UNION ALL SELECT concat('i', indexrelid, '/', xmin) FROM pg_index WHERE indrelid = ANY ($2::oid[])
 	UNION ALL SELECT concat('e', oid, '/', xmin) FROM pg_enum WHERE enumtypid = ANY ($3::oid[])
-	UNION ALL SELECT concat('a', attrelid, '/', attnum, '/', xmin) FROM pg_attribute WHERE attnum > 0 AND attrelid = ANY (ARRAY(
+	UNION ALL SELECT concat('a', attrelid, '/', attnum, '/', xmin, has_column_privilege(attrelid, attnum, 'SELECT')) FROM pg_attribute
+		WHERE attnum > 0 AND attrelid = ANY (ARRAY(
 		SELECT to_regclass(json_array_elements_text($1))::oid UNION ALL SELECT to_regclass(json_array_elements_text($6))::oid
 		UNION ALL SELECT typrelid FROM pg_type WHERE oid = ANY ($3::oid[])))
-	UNION ALL SELECT concat('v', name, w.oid, '/', w.xmin) FROM json_array_elements_text($6) name, pg_rewrite w WHERE ev_class = to_regclass(name)
+	UNION ALL SELECT concat('v', name, w.oid, '/', w.xmin, policed, denied) FROM json_array_elements_text($6) name
+		JOIN pg_rewrite w ON ev_class = to_regclass(name) JOIN pg_class v ON v.oid = ev_class, LATERAL (` + viewAccess + `) access
+	UNION ALL SELECT concat('d', oid) FROM pg_attrdef WHERE adrelid = ANY ($2::oid[])
 	UNION ALL SELECT concat('p', p.oid, '/', p.xmin, ARRAY(
 			SELECT objid FROM pg_depend WHERE refclassid = 'pg_publication'::regclass AND refobjid = p.oid ORDER BY 1))
 		FROM pg_publication p WHERE pubname IN ($4, $5)) marks (mark)`
@@ -115,7 +118,7 @@ func (r *sqlConsumer) verify(ctx context.Context) error {
 		err = r.checkCatalog(ctx)
 	}
 	if err == nil && fingerprint != s.fingerprint {
-		err = r.checkDefinitions(ctx)
+		err = r.checkDefinitions(ctx, nil)
 	}
 	if err != nil {
 		return err

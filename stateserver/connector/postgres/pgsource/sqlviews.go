@@ -25,8 +25,9 @@ func (c *sqlRules) checkViews(ctx context.Context, db *session) error {
 		case !now.Found:
 			return absentTable{needsUser("%s has no view %s; create it, or change the query and submit it with --rebuild", c.database.Place(), name)}
 		case catalog.ViewDigest(now.Definition) != c.views[name]:
-			return needsUser("the definition of the view %s has changed; submit the query again with `holdfast sql --rebuild`, "+
-				"or restore that definition and resume the job", name)
+			return needsRebuild("the definition of the view %s has changed", name)
+		case now.obstacle(name) != "":
+			return needsUser("%s", now.obstacle(name))
 		}
 	}
 	return nil
@@ -38,10 +39,42 @@ const lockNotAvailable = "55P03"
 type inlinedView struct {
 	Found      bool
 	Definition string
+	Readable   bool
+	// Policed names a table whose policies hide rows from the view, and Denied one that the view may not read. Custom is a function or
+	// operator that is not built in. Each may be empty.
+	Policed, Denied, Custom string
 }
 
-const viewQuery = `SELECT to_regclass($1) IS NOT NULL AS found,
-	(SELECT rtrim(pg_get_viewdef(oid), ';') FROM pg_class WHERE oid = to_regclass($1) AND relkind = 'v') AS definition`
+// `obstacle` says why the view cannot be replaced by its definition, or returns "".
+func (v inlinedView) obstacle(name string) string {
+	switch {
+	case v.Policed != "":
+		return fmt.Sprintf("row security hides rows of %s from the view %s; name the table, and write the policy as a condition", v.Policed, name)
+	case !v.Readable:
+		return fmt.Sprintf("the user may not read the view %s; have its owner grant SELECT on it", name)
+	case v.Denied != "":
+		return fmt.Sprintf("the view %s may not read %s; grant SELECT on it to the view's owner, or to the user if the view has security_invoker", name, v.Denied)
+	case v.Custom != "":
+		return fmt.Sprintf("the view %s uses the %s, which Holdfast cannot compute", name, v.Custom)
+	}
+	return ""
+}
+
+// viewAccess checks the tables of the view `v` with the rule `w`, for the role whose privileges and policies count. It takes no lock.
+const viewAccess = `SELECT min(t.oid::regclass::text) FILTER (WHERE t.relrowsecurity AND NOT rolsuper AND NOT rolbypassrls
+		AND (t.relforcerowsecurity OR NOT pg_has_role(r.oid, t.relowner, 'USAGE'))) AS policed,
+	min(t.oid::regclass::text) FILTER (WHERE NOT CASE refobjsubid WHEN 0 THEN has_any_column_privilege(r.oid, t.oid, 'SELECT')
+		ELSE has_column_privilege(r.oid, t.oid, refobjsubid::int2, 'SELECT') END) AS denied
+FROM pg_depend JOIN pg_class t ON refclassid = 'pg_class'::regclass AND t.oid = refobjid, pg_roles r
+WHERE classid = 'pg_rewrite'::regclass AND objid = w.oid AND t.oid <> v.oid AND w.ev_type = '1' AND rolname = CASE
+	WHEN (SELECT option_value::bool FROM pg_options_to_table(v.reloptions) WHERE option_name = 'security_invoker') THEN current_user
+	ELSE pg_get_userbyid(v.relowner) END`
+
+const viewQuery = `SELECT id IS NOT NULL AS found, rtrim(pg_get_viewdef(v.oid), ';') AS definition, has_any_column_privilege(v.oid, 'SELECT') AS readable,
+	policed, denied, (SELECT min(pg_describe_object(refclassid, refobjid, 0)) FROM pg_depend
+		WHERE classid = 'pg_rewrite'::regclass AND objid = w.oid AND ` + isCustomCode + `) AS custom
+FROM to_regclass($1) id LEFT JOIN pg_class v ON v.oid = id AND v.relkind = 'v' LEFT JOIN pg_rewrite w ON ev_class = v.oid AND ev_type = '1',
+	LATERAL (` + viewAccess + `) access`
 
 // readView prints a view with the same settings as the planner's catalog.
 func readView(ctx context.Context, db *session, name string) (v inlinedView, _ error) {

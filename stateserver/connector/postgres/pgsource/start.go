@@ -53,7 +53,7 @@ func (r *reader) connect(ctx context.Context) (err error) {
 	if f.tables, err = r.describeAll(ctx, r.db); err != nil {
 		return err
 	}
-	if err = r.consumer.checkDefinitions(ctx); err != nil {
+	if err = r.consumer.checkDefinitions(ctx, f.tables); err != nil {
 		return err
 	}
 	if r.bounded() {

@@ -1,0 +1,152 @@
+package scalar
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/sqlc-dev/oliphant/ast"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Uses collects what bound expressions assume of a database. The zero value is ready for use, and a nil Uses collects nothing.
+type Uses struct {
+	// All has each use once, and Offsets has its first position.
+	All     []*planv1.Use
+	Offsets map[*planv1.Use]int32
+	known   map[string]bool
+	// `types` has the type of each bound node, before any implicit cast.
+	types map[*ast.Node]*planv1.Type
+}
+
+// Add adds a use, unless an equal one is there.
+func (u *Uses) Add(use *planv1.Use, offset int32) {
+	encoded, _ := proto.Marshal(use) // its names are valid UTF-8
+	if u == nil || u.known[string(encoded)] {
+		return
+	}
+	if u.known == nil {
+		u.known, u.Offsets = map[string]bool{}, map[*planv1.Use]int32{}
+	}
+	u.known[string(encoded)] = true
+	u.Offsets[use] = offset
+	u.All = append(u.All, use)
+}
+
+// note adds a use at the current node. Modifiers and collations take no part in resolving names.
+func (b *Binder) note(kind planv1.UseKind, name string, types ...*planv1.Type) {
+	if b.Uses == nil {
+		return
+	}
+	use := &planv1.Use{Kind: kind, Name: name}
+	for _, t := range types {
+		use.Types = append(use.Types, &planv1.Type{Kind: t.GetKind(), Name: t.GetName()})
+	}
+	if kind == planv1.UseKind_USE_KIND_ALL_LABELS {
+		use.Types[0].Labels = types[0].Labels
+	}
+	offset := int32(-1)
+	if b.current != nil && !b.Resolved {
+		offset = Offset(b.current)
+	}
+	b.Uses.Add(use, offset)
+}
+
+// noteName notes a name that the database looks up in its search path.
+func (b *Binder) noteName(kind planv1.UseKind, parts []*ast.Node, types ...*planv1.Type) {
+	if len(parts) == 1 && !b.Resolved {
+		b.note(kind, lastName(parts), types...)
+	}
+}
+
+// noteNode notes what a node that has just been bound assumes.
+func (b *Binder) noteNode(n *ast.Node, e *planv1.Expr) {
+	if b.Uses == nil || b.Resolved {
+		return
+	}
+	if b.Uses.types == nil {
+		b.Uses.types = map[*ast.Node]*planv1.Type{}
+	}
+	b.Uses.types[n] = e.Type
+	switch op := n.GetAExpr(); {
+	case n.GetFuncCall() != nil:
+		b.noteCall(n.GetFuncCall())
+	case n.GetAIndirection().GetArg().GetFuncCall() != nil:
+		b.noteCall(n.GetAIndirection().Arg.GetFuncCall())
+	case op.GetKind() == ast.A_Expr_Kind_AEXPR_OP && lastName(op.Name) == "=" && (op.Lexpr.GetAConst().GetIsnull() || op.Rexpr.GetAConst().GetIsnull()):
+		b.note(planv1.UseKind_USE_KIND_SETTING, "transform_null_equals")
+	}
+}
+
+func (b *Binder) noteCall(call *ast.FuncCall) {
+	if call.Funcformat == Subscripted { // the node of the subscript has the call as it was written
+		return
+	}
+	var types []*planv1.Type
+	for _, argument := range call.Args {
+		types = append(types, b.Uses.types[cmp.Or(argument.GetNamedArgExpr().GetArg(), argument)])
+	}
+	for i := 0; call.AggWithinGroup && i < len(call.AggOrder); i++ {
+		types = append(types, b.Uses.types[call.AggOrder[i].GetSortBy().GetNode()])
+	}
+	b.noteName(planv1.UseKind_USE_KIND_FUNCTION, call.Funcname, types...)
+}
+
+// NoteOperator notes the operator, if any, behind a call of [expr.Apply].
+func (b *Binder) NoteOperator(name string, operands ...*planv1.Expr) {
+	operator := expr.OperatorOf(name)
+	if operator == "" || b.Resolved || len(b.current.GetAExpr().GetName()) > 1 {
+		return
+	}
+	types := []*planv1.Type{operands[0].Type}
+	if expr.TakesArray(name) {
+		types = append(types, &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: "text[]"})
+	} else if len(operands) > 1 {
+		types = append(types, operands[1].Type)
+	}
+	b.note(planv1.UseKind_USE_KIND_OPERATOR, operator, types...)
+}
+
+// noteTypes notes what a new call assumes of the types of its arguments.
+func (b *Binder) noteTypes(e *planv1.Expr) {
+	arguments := e.GetCall().Arguments
+	switch expr.Name(e) {
+	case "cast":
+		b.noteCast(arguments[0], e.Type)
+	case "<", "<=", ">", ">=":
+		b.noteAllLabels(arguments[0].Type)
+	case "greatest", "least":
+		b.noteOrder(e.Type)
+	case "to_jsonb", "jsonb_build_object", "jsonb_build_array": // they look for a cast to json of each type that is not built in
+		for _, argument := range arguments {
+			if argument.Type.GetName() != "" {
+				b.note(planv1.UseKind_USE_KIND_CAST, "", argument.Type, &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: "json"})
+			}
+		}
+	}
+}
+
+func (b *Binder) noteCast(from *planv1.Expr, to *planv1.Type) {
+	if !isLiteral(from) && kindOf(from) != to.Kind && !b.Resolved {
+		b.note(planv1.UseKind_USE_KIND_CAST, "", from.Type, to)
+	}
+	switch label, isConstant := constantValue(from); {
+	case !isConstant:
+		b.noteAllLabels(to)
+	case slices.Contains(to.Labels, label.Text()) && !label.IsNull():
+		b.note(planv1.UseKind_USE_KIND_LABEL, label.Text(), to)
+	}
+}
+
+func (b *Binder) noteOrder(t *planv1.Type) {
+	b.note(planv1.UseKind_USE_KIND_OPERATOR_CLASS, "", t)
+	b.noteAllLabels(t)
+}
+
+func (b *Binder) noteAllLabels(t *planv1.Type) {
+	if t.GetKind() == planv1.Kind_KIND_ENUM {
+		b.note(planv1.UseKind_USE_KIND_ALL_LABELS, "", t)
+	}
+}
