@@ -3,6 +3,7 @@ package access
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/shell"
@@ -52,9 +53,17 @@ func (g *Guard) forbidden(r *holdfastv1.Rules, job string, needs connector.Needs
 		if !rules.MayAccess(r.GetPlaces(), job, p.URL, p.Write) {
 			url, job, verb := failure.Cut(p.URL, rules.MaxNameBytes), failure.Cut(job, failure.MaxShownBytes), rules.Verb(p.Write)
 			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_PERMISSION_DENIED,
-				fmt.Sprintf("job %q may not %s %s; an administrator allows it with `holdfast rules grant --%s %s --jobs %s`", job, verb, url, verb, shell.Word(url), shell.Word(job)),
+				fmt.Sprintf("job %q may not %s %s; an administrator allows it with `holdfast rules grant --%s %s --jobs %s`", job, verb, url, verb, shell.Word(grantFor(url, p.Write)), shell.Word(job)),
 				"place", url, "job", job)
 		}
 	}
 	return nil
+}
+
+// grantFor returns the place to grant for a URL. The path of a source ends in a slash even if it names a file.
+func grantFor(url string, write bool) string {
+	if write {
+		return url
+	}
+	return strings.TrimSuffix(url, "/")
 }

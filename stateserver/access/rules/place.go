@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -11,11 +12,31 @@ import (
 )
 
 // MayAccess reports whether a job may read or write the location at url. A directory, whose URL ends with a slash, also matches a
-// grant without that slash.
+// grant without that slash. A job that may read a directory may also name its files, which it could read through the directory anyway.
 func MayAccess(grants []*holdfastv1.PlaceGrant, job, url string, write bool) bool {
 	return slices.ContainsFunc(grants, func(g *holdfastv1.PlaceGrant) bool {
-		return g.Write == write && Match(g.Jobs, job) && (Match(g.Place, url) || Match(g.Place+"/", url))
+		return g.Write == write && Match(g.Jobs, job) && (Match(g.Place, url) || Match(g.Place+"/", url) || !write && isInDirectory(g.Place, url))
 	})
+}
+
+// isInDirectory reports whether url is below a directory, and has no hidden part there, which a listing would leave out. The paths of
+// databases and registries are no directories.
+func isInDirectory(pattern, url string) bool {
+	scheme, _, _ := strings.Cut(url, "://")
+	if slices.Contains([]string{"postgres", "http", "https"}, scheme) {
+		return false
+	}
+	pattern = strings.TrimSuffix(pattern, "/")
+	for {
+		parent, name := path.Split(strings.TrimSuffix(url, "/"))
+		if name == "" || name[0] == '.' || name[0] == '_' {
+			return false
+		}
+		if Match(pattern+"/", parent) {
+			return true
+		}
+		url = parent
+	}
 }
 
 // Verb returns "write" or "read".
