@@ -2,6 +2,7 @@ package stateserver
 
 import (
 	"context"
+	runtimemetrics "runtime/metrics"
 	"sync/atomic"
 	"time"
 
@@ -45,6 +46,9 @@ func (s *Server) watchMemory(ctx context.Context) {
 		s.measureLog()
 		pause := min(max(memoryEvery, measureShare*time.Since(began)), time.Second)
 		s.warnOfMemory()
+		if isHeapOverfull(s.cfg.Memory.Limit()) { // the sizes of a query's rows are only estimates
+			s.cfg.Memory.StopLargest(budget.Queries)
+		}
 		for _, e := range s.cfg.Memory.Excesses() {
 			s.suspend(ctx, e)
 		}
@@ -63,6 +67,13 @@ func (s *Server) watchMemory(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// isHeapOverfull reports whether the last collection has left more than the heap's limit, and far more than the budget.
+func isHeapOverfull(budgetBytes int64) bool {
+	heap := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/gomemlimit:bytes"}}
+	runtimemetrics.Read(heap)
+	return heap[0].Value.Uint64() > max(heap[1].Value.Uint64(), uint64(budgetBytes)/2*3)
 }
 
 // measureLog updates the memory accounts for the state that is kept in the log.

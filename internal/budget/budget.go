@@ -33,6 +33,7 @@ const (
 	Requests      Use = "requests"
 	Readers       Use = "readers"
 	Publishers    Use = "publishers"
+	Queries       Use = "rows of queries"
 	LargeRecords  Use = "large records"
 )
 

@@ -23,6 +23,8 @@ func (e *Excess) Error() string {
 		remedy = "Lower its parallelism"
 	case State, LogState:
 		remedy = "Start the program with state.backend.type: rocksdb, and it continues with its state"
+	case Queries:
+		remedy = "Use narrower rows, smaller groups and partitions, or a lower parallelism"
 	case WorkingCopies:
 		remedy = "Keep smaller values in state"
 	}
@@ -123,5 +125,28 @@ func (b *Budget) report(e *Excess) {
 	select {
 	case b.found <- struct{}{}:
 	default:
+	}
+}
+
+// StopLargest stops the job that needs the most memory for one use, if that is at least a megabyte. It is for a node whose heap is
+// overfull although the accounts fit. It does nothing while a stopped job still holds such memory.
+func (b *Budget) StopLargest(use Use) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	e, byJob := &Excess{Node: b.node, Limit: b.limit}, map[string]int64{}
+	for a := range b.accounts {
+		if a.use != use {
+			continue
+		}
+		if a.excess.Load() != nil {
+			return
+		}
+		byJob[a.job] += a.needed.Load()
+		if byJob[a.job] > e.Bytes {
+			e.Job, e.Bytes = a.job, byJob[a.job]
+		}
+	}
+	if e.Bytes >= 1<<20 {
+		b.stop(e)
 	}
 }

@@ -71,7 +71,7 @@ var commitGroups = []group{
 		name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, variant: true, needs: list("postgres"),
 		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")),
 	},
-	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated|Shop)_", needs: list("programs", "postgres")},
+	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated|Memory|Shop)_", needs: list("programs", "postgres")},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), flags: list("-parallel=4"), needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
@@ -265,6 +265,10 @@ var releaseGroups = []group{
 	{
 		name: "large-state", tier: release, packages: list("integration/e2e/sql"), tests: "^TestExplodingJoin_", variant: true,
 		needs: list("programs", "postgres"), env: list("HOLDFAST_TEST_LARGE_STATE=1", "HOLDFAST_TEST_PATIENCE=30m"), limit: longRun,
+	},
+	{
+		name: "large-state", tier: release, packages: list("integration/e2e/sql"), tests: "^TestMemory_", variant: true,
+		flags: list("-sql.queries=100"), needs: list("programs", "postgres"), limit: longRun,
 	},
 	{
 		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",

@@ -1,6 +1,10 @@
 package slot
 
-import "context"
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/budget"
+)
 
 // Room returns how many bytes the working copy may use, and how many it uses.
 func (rt *Runtime) Room() (limit, used int) { return rt.a.memory.room, rt.a.store.Bytes() }
@@ -54,4 +58,9 @@ func (a *attempt) attendInRecord() error {
 		}
 	}
 	return errDrain
+}
+
+// OpenAccount opens an account for the job in the node's memory budget. It returns nil outside a node.
+func (rt *Runtime) OpenAccount(use budget.Use) *budget.Account {
+	return rt.a.slot.cfg.Memory.Open(rt.a.slot.cfg.JobID, use)
 }

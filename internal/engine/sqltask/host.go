@@ -78,6 +78,12 @@ func (t *task) BufferBytes() int {
 	return limit / 3
 }
 
+// Need implements relational.Host.
+func (t *task) Need(bytes int) error {
+	t.account.Set(int64(bytes))
+	return t.account.Err()
+}
+
 // Loading implements relational.Host.
 func (t *task) Loading() string {
 	if t.fromProgram || t.rt.Loaded() {

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -34,6 +35,7 @@ func (p *Program) NewTask(rt *slot.Runtime) (_ slot.Task, err error) {
 	if t.chain, err = relational.NewChain(p.Plan, head, t, p.Options); err != nil {
 		return nil, err
 	}
+	t.account = rt.OpenAccount(budget.Queries)
 	t.startTime(p.Plan.GetOperators()[head])
 	rt.LoadsTable()
 	rt.AddHolder(t)
@@ -48,9 +50,10 @@ const noRecord = -1
 // task implements slot.Task and slot.Stepper for the slot, and relational.Host for the operators.
 type task struct {
 	*Program
-	rt    *slot.Runtime
-	chain *relational.Chain
-	run   *slot.Run
+	rt      *slot.Runtime
+	chain   *relational.Chain
+	run     *slot.Run
+	account *budget.Account
 	// `current` is the index of the source's record that is being read. It is shown in messages if showsRecords is set.
 	current      int
 	showsRecords bool
@@ -179,4 +182,7 @@ func (t *task) Failing() (int, string) { return noRecord, t.rt.OperatorUID() }
 func (*task) Outputs() []*slot.Output { return nil }
 
 // Close implements slot.Task.
-func (*task) Close() error { return nil }
+func (t *task) Close() error {
+	t.account.Close()
+	return nil
+}

@@ -67,6 +67,25 @@ type unpacked struct {
 	count   int64
 }
 
+// CollectBytes estimates the memory that Collect needs besides the elements, including the result while it grows.
+func CollectBytes(c *planv1.AggregateCall, packed []Copies) int {
+	const perElement = 160
+	var bytes, joined int
+	for _, p := range packed {
+		bytes += perElement + min(len(c.Order), 1)*len(p.Element)
+		joined += int(min(p.Count, value.MaxSize)) * len(p.Element)
+	}
+	switch AggregateName(c) {
+	case "string_agg", "jsonb_agg":
+		return bytes + 3*min(joined, value.MaxSize)
+	case "jsonb_object_agg": // it joins all different elements before it checks the size
+		for _, p := range packed {
+			bytes += perElement + 4*len(p.Element)
+		}
+	}
+	return bytes
+}
+
 // Collect returns the result of a collection. Tied elements keep their order.
 func Collect(c *planv1.AggregateCall, packed []Copies) (value.Value, error) {
 	name := AggregateName(c)

@@ -9,7 +9,7 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// Func evaluates an expression on a row. It is safe for concurrent use. The result may refer to the strings of the row.
+// Func evaluates an expression on a row. It is safe for concurrent use if its session is. The result may refer to the strings of the row.
 type Func func(value.Row) (value.Value, error)
 
 var (
@@ -36,7 +36,8 @@ func Compile(s *value.Session, e *planv1.Expr) (Func, error) {
 				return nil, err
 			}
 		}
-		return compileCall(s, e, args)
+		f, err := compileCall(s, e, args)
+		return metered(s.Meter, e, f), err
 	}
 	v, ok := ConstantValue(e)
 	if !ok {

@@ -7,8 +7,8 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// Overload is a function or operator that a database has besides the built-in ones.
-type Overload struct {
+// Rival is a function or operator that a database has besides the built-in ones.
+type Rival struct {
 	// Parameters has nil for a parameter that takes any type. An enum or another type without a name stands for all of its kind.
 	Parameters []*planv1.Type
 	// Optional counts the parameters with defaults. If Variadic is set, the last parameter repeats.
@@ -24,7 +24,7 @@ func (c Conversion) Converts(from, to *planv1.Type) bool {
 	return Covers(c.From, from) && Covers(c.To, to)
 }
 
-// Covers reports whether a parameter of an [Overload] takes a type without a cast.
+// Covers reports whether a parameter of a [Rival] takes a type without a cast.
 func Covers(parameter, t *planv1.Type) bool {
 	name, _, _ := strings.Cut(t.GetName(), "(")
 	return parameter == nil || parameter.Kind == t.GetKind() && slices.Contains([]string{"", name, t.GetName()}, parameter.Name)
@@ -56,14 +56,14 @@ func takes(parameter, argument *planv1.Type, implicit []Conversion) bool {
 }
 
 // Displaces reports whether PostgreSQL may prefer the overload to the built-in one for a call, or find the call ambiguous.
-func (o Overload) Displaces(name string, arguments []*planv1.Type, implicit []Conversion) bool {
-	if n := len(o.Parameters); len(arguments) < n-o.Optional || len(arguments) > n && !o.Variadic {
+func (r Rival) Displaces(name string, arguments []*planv1.Type, implicit []Conversion) bool {
+	if n := len(r.Parameters); len(arguments) < n-r.Optional || len(arguments) > n && !r.Variadic {
 		return false
 	}
 	rival := &signature{function: &function{number: firstFunction}, required: len(arguments)}
 	needsForeignLiteral := false
 	for i, argument := range arguments {
-		parameter, kind := o.Parameters[min(i, len(o.Parameters)-1)], anyKind
+		parameter, kind := r.Parameters[min(i, len(r.Parameters)-1)], anyKind
 		if !takes(parameter, argument, implicit) {
 			return false
 		}

@@ -205,7 +205,7 @@ func pad(c *call) (Func, error) {
 		if missing <= 0 || fill == "" {
 			return value.Text(s[:runeOffset(s, length)]), nil
 		}
-		whole, err := repeat(value.Text(fill), value.Int(missing/runeCount(fill)))
+		whole, err := c.repeat(value.Text(fill), value.Int(missing/runeCount(fill)))
 		if err != nil {
 			return null, err
 		}
@@ -217,20 +217,26 @@ func pad(c *call) (Func, error) {
 	})
 }
 
-func repeat(v, count value.Value) (value.Value, error) {
-	if int64(len(v.Text()))*count.Int() > value.MaxSize {
-		return null, value.ErrTooLarge
+func repeat(c *call) (Func, error) { return c.onBoth(c.repeat) }
+
+func (c *call) repeat(v, count value.Value) (value.Value, error) {
+	if err := c.reserve(int64(len(v.Text())) * count.Int()); err != nil {
+		return null, err
 	}
 	return value.Text(strings.Repeat(v.Text(), int(max(count.Int(), 0)))), nil
 }
 
-func replace(v operands) (value.Value, error) {
+func replace(c *call) (Func, error) { return c.onAll(c.replace) }
+
+func (c *call) replace(v operands) (value.Value, error) {
 	s, from, to := v[0].Text(), v[1].Text(), v[2].Text()
 	switch {
 	case from == "":
 		return v[0], nil
-	case len(to) > len(from) && len(s)+strings.Count(s, from)*(len(to)-len(from)) > value.MaxSize:
-		return null, value.ErrTooLarge
+	case len(to) > len(from):
+		if err := c.reserve(int64(len(s) + strings.Count(s, from)*(len(to)-len(from)))); err != nil {
+			return null, err
+		}
 	}
 	return value.Text(strings.ReplaceAll(s, from, to)), nil
 }
@@ -249,9 +255,13 @@ func translate(v operands) (value.Value, error) {
 }
 
 func reverse(s string) string {
-	runes := []rune(s)
-	slices.Reverse(runes)
-	return string(runes)
+	reversed := make([]byte, len(s))
+	for s != "" {
+		_, size := utf8.DecodeRuneInString(s)
+		copy(reversed[len(s)-size:], s[:size])
+		s = s[size:]
+	}
+	return string(reversed)
 }
 
 func splitPart(c *call) (Func, error) {

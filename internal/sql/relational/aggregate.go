@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 
@@ -115,7 +116,7 @@ func (a *aggregate) group(key []byte, row value.Row, at int64) (*group, error) {
 	if stored == nil || err != nil {
 		return g, err
 	}
-	a.groups.size += len(stored)
+	a.groups.size += 2 * len(stored) // a minimum or maximum is kept with its sort key
 	g.storedBytes = len(stored)
 	if err := g.merge(stored); err != nil {
 		return nil, err
@@ -123,7 +124,7 @@ func (a *aggregate) group(key []byte, row value.Row, at int64) (*group, error) {
 	if !a.horizon.isFinal() {
 		g.emitted = a.outcome(g)
 	}
-	return g, nil
+	return g, a.chain.paceWide(len(stored))
 }
 
 func (a *aggregate) outcome(g *group) outcome { return g.outcome(a.chain, a.groups.keys) }
@@ -244,6 +245,7 @@ func (a *aggregate) flush() error {
 }
 
 func (a *aggregate) flushGroups(changed []*group) error {
+	defer a.chain.meter.Restore(a.chain.meter.Used)
 	for i := range a.arguments {
 		if err := a.refreshExtremes(i, changed); err != nil {
 			return err
@@ -286,11 +288,15 @@ func (a *aggregate) refreshExtremes(i int, changed []*group) error {
 		if err := x.refresh(a.arguments[i], expected[n].Key); err != nil {
 			return err
 		}
+		if err := cmp.Or(a.chain.meter.Use(2*len(x.sortKey)), a.chain.paceWide(len(x.sortKey))); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 func (a *aggregate) flushGroup(g *group) error {
+	defer a.chain.meter.Restore(a.chain.meter.Used)
 	if g.spellings.negative() {
 		return errNegative
 	}

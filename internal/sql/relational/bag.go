@@ -104,7 +104,7 @@ func (b *bag) replace(key []byte, old, e entry) {
 // write leaves an error with the chain, which returns it before the next checkpoint.
 func (b *bag) write(key []byte, old entry, data []byte) {
 	if err := b.put(key, old.field, data, old.count != 0); err != nil {
-		b.node.chain.writeErr = err
+		b.node.chain.fatal = err
 	}
 }
 

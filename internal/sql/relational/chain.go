@@ -36,8 +36,11 @@ type Chain struct {
 	work    int
 	ended   bool
 	roles   timeRoles
-	// writeErr is the error of a failed write to a bag.
-	writeErr error
+	// `fatal` is the error of a failed write to a bag, or the refusal of memory.
+	fatal error
+	meter value.Meter
+	// `retained` is the size of the scratch buffers that wide rows have grown.
+	retained int
 
 	values  slab[value.Value]
 	bytes   slab[byte]
@@ -54,6 +57,8 @@ func NewChain(p *planv1.Plan, head int, host Host, options Options) (*Chain, err
 	}
 	options.MaxPairs = cmp.Or(options.MaxPairs, DefaultMaxPairs)
 	c := &Chain{plan: p, host: host, options: options, session: session, roles: rolesOf(p)}
+	c.meter = value.Meter{Granted: meterStep, More: c.account}
+	session.Meter = &c.meter
 	if c.inbox.to, err = c.open(head); err != nil {
 		return nil, err
 	}
@@ -113,7 +118,7 @@ func (c *Chain) Flush() error {
 			}
 		}
 	}
-	return nil
+	return c.account()
 }
 
 // Step emits everything that belongs before the barrier of a checkpoint, and stores all that the operators keep in memory (rule Q2).
@@ -134,6 +139,7 @@ func (c *Chain) End() error {
 }
 
 func (c *Chain) step(checkpoint uint64) error {
+	c.values.separate = false
 	if err := c.inbox.flush(); err != nil {
 		return err
 	}
@@ -142,7 +148,7 @@ func (c *Chain) step(checkpoint uint64) error {
 			return err
 		}
 	}
-	return c.writeErr
+	return c.account()
 }
 
 // Moving reports whether the chain's source will soon be between two transactions, and is not now (rule Q7).
@@ -199,9 +205,12 @@ const paceBytes, rowWork = 1 << 20, 512
 func (c *Chain) pace(size int) error {
 	c.work += rowWork + size
 	if c.work < paceBytes {
-		return c.writeErr
+		return c.fatal
 	}
 	c.work = 0
+	if err := c.account(); err != nil {
+		return err
+	}
 	return c.host.MakeRoom()
 }
 
@@ -209,6 +218,7 @@ func (c *Chain) pace(size int) error {
 func (c *Chain) text(b []byte) string { return frozen(c.bytes.clone(b)) }
 
 func (c *Chain) decode(encoded []byte) (_ value.Row, err error) {
+	c.noteTexts(len(encoded))
 	c.decoded, err = value.DecodeRow(c.decoded[:0], c.text(encoded))
 	return c.values.clone(c.decoded), err
 }

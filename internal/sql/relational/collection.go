@@ -112,10 +112,11 @@ func (b *bag) addAll(key []byte, entries []entry) error {
 	return nil
 }
 
-// compute reads the elements of call i.
+// compute reads the elements of call i. The result stays on the meter.
 func (c *collection) compute(a *aggregate, i int, key []byte) error {
 	var all []expr.Copies
-	size := 0
+	size, meter := 0, &a.chain.meter
+	used := meter.Used
 	err := a.arguments[i].scan(key, func(e entry) (bool, error) {
 		all = append(all, expr.Copies{Element: frozen(e.row), Count: e.count})
 		size += memberOverhead + len(e.row)
@@ -123,10 +124,12 @@ func (c *collection) compute(a *aggregate, i int, key []byte) error {
 			return false, fmt.Errorf("%w: the values of one group of %s exceed %d MiB; use smaller groups, or round the values",
 				ErrTooLarge, a.label(), maxPartitionBytes>>20)
 		}
-		return true, a.chain.pace(len(e.row))
+		return true, cmp.Or(meter.Use(memberOverhead+len(e.row)), a.chain.pace(len(e.row)))
 	})
 	if err == nil {
-		c.value, c.err = expr.Collect(a.groups.calls[i].AggregateCall, all)
+		c.value, c.err = a.chain.collect(a.groups.calls[i].AggregateCall, all)
 	}
-	return err
+	meter.Restore(used)
+	a.chain.noteTexts(c.value.Size())
+	return cmp.Or(err, meter.Use(c.value.Size()), a.chain.fatal)
 }

@@ -52,8 +52,12 @@ func (c *combiner) add(key []byte, row value.Row, weight int64) error {
 		return c.edge.sendRow(key, row, weight)
 	}
 	if g := c.groups.byKey[string(key)]; g != nil {
+		before := c.groups.size
 		c.groups.add(g, row, weight)
-		return nil
+		if c.groups.size <= before {
+			return nil
+		}
+		return c.flushIfFull()
 	}
 	g := c.groups.create(key, row)
 	c.groups.add(g, row, weight)
@@ -61,6 +65,10 @@ func (c *combiner) add(key []byte, row value.Row, weight int64) error {
 	if c.floor != nil {
 		g.time = timeOf(row[c.column]) - c.panes.reach(c.column)
 	}
+	return c.flushIfFull()
+}
+
+func (c *combiner) flushIfFull() error {
 	if !c.edge.from.chain.exceeds(c.groups.size) {
 		return nil
 	}

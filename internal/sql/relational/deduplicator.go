@@ -68,9 +68,10 @@ func (d *deduplicator) add(one delta) (err error) {
 		c.key = bytes.Clone(c.key) // a slice of a slab would keep far more alive than is counted
 		d.byKey[string(c.key)] = c
 		d.changed = append(d.changed, c)
-		c.size = groupOverhead + len(c.row)
-		d.size += c.size
 	}
+	d.size -= c.size
+	c.size = groupOverhead + len(c.row)
+	d.size += c.size
 	return nil
 }
 

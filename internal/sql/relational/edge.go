@@ -25,6 +25,8 @@ type edge struct {
 	// `errors` has the weights of the errors that are not sent yet.
 	errors      map[string]int64
 	key, record []byte
+	// `widest` is the size of the widest row so far.
+	widest int
 }
 
 func (n *node) connect(receiver, input int) (err error) {
@@ -56,10 +58,20 @@ func (n *node) connect(receiver, input int) (err error) {
 	return err
 }
 
-func (e *edge) put(row value.Row, weight int64) error { return e.putFrom(0, row, weight) }
+func (e *edge) put(row value.Row, weight int64) error {
+	meter := &e.from.chain.meter
+	used := meter.Used
+	err := e.putFrom(0, row, weight)
+	e.from.chain.noteTexts((meter.Used - used) / 2)
+	meter.Restore(used)
+	return err
+}
 
 // putFrom takes a row that has passed the steps before `first`.
 func (e *edge) putFrom(first int, row value.Row, weight int64) error {
+	c := e.from.chain
+	given, used := row.Size(), c.meter.Used
+	c.noteTexts(given - valueOverhead*len(row))
 	for i, apply := range e.steps[first:] {
 		if apply == nil {
 			return e.hop(first+i, row, weight)
@@ -75,6 +87,15 @@ func (e *edge) putFrom(first int, row value.Row, weight int64) error {
 	}
 	if weight < 0 && e.onlyAdds {
 		return errRetracted
+	}
+	size := row.Size()
+	if e.remote == nil && value.Outweighs(given+(c.meter.Used-used)/2, size) { // the row waits in a batch
+		row = detach(row)
+	}
+	if size >= wideRow {
+		if err := c.useWide(size, &e.widest); err != nil {
+			return err
+		}
 	}
 	key, err := e.keyOf(e.key[:0], row)
 	switch {
@@ -93,7 +114,7 @@ func (e *edge) putFrom(first int, row value.Row, weight int64) error {
 	case key != nil:
 		key = e.from.chain.bytes.clone(key)
 	}
-	return e.local.add(delta{row: row, weight: weight, key: key})
+	return e.local.add(delta{row: row, weight: weight, key: key}, size)
 }
 
 func (e *edge) fail(cause error, weight int64) error {

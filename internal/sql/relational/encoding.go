@@ -106,13 +106,20 @@ func (d *decoder) sized() []byte {
 func frozen(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // slab hands out short slices from larger allocations. It never reuses memory.
-type slab[T any] struct{ free []T }
+type slab[T any] struct {
+	free []T
+	// `separate` is set while each slice gets an allocation of its own.
+	separate bool
+}
 
 // One live slice keeps its whole allocation alive, so allocations stay small.
 const slabBytes = 4 << 10
 
 func (s *slab[T]) take(n int) []T {
 	if n > len(s.free) {
+		if s.separate {
+			return make([]T, n)
+		}
 		s.free = make([]T, max(n, slabBytes/int(unsafe.Sizeof(s.free[0]))))
 	}
 	taken := s.free[:n:n]

@@ -26,10 +26,12 @@ func (x *extreme) Add(v value.Value, weight int64) {
 	}
 	x.scratch, _ = value.AppendSortKey(x.scratch[:0], x.order, v)
 	if x.best.IsNull() || bytes.Compare(x.scratch, x.sortKey) < 0 {
-		x.best = v
+		x.best = v.Clone() // it would keep its whole row alive
 		x.sortKey, x.scratch = x.scratch, x.sortKey
 	}
 }
+
+func (x *extreme) size() int { return len(x.best.Text()) + cap(x.sortKey) + cap(x.scratch) }
 
 // Result implements expr.Accumulator.
 func (x *extreme) Result() (value.Value, error) { return x.best, nil }
@@ -50,7 +52,7 @@ func (x *extreme) Merge(encoded []byte) error {
 func (x *extreme) refresh(all *bag, key []byte) error {
 	x.best = value.Value{}
 	x.stale = false
-	return scanSorted(all.scan, key, []*planv1.SortKey{x.order}, func(e sortedEntry) (bool, error) {
+	return all.node.chain.scanSorted(all.scan, key, []*planv1.SortKey{x.order}, func(e sortedEntry) (bool, error) {
 		return false, x.Merge(e.row)
 	})
 }

@@ -139,7 +139,13 @@ func (gs *groups) add(g *group, row value.Row, weight int64) {
 		case c.Column == nil:
 			g.accumulators[i].Add(value.Value{}, weight)
 		case c.Distinct && c.order == nil, c.collects:
-		case !row[*c.Column].IsNull():
+		case row[*c.Column].IsNull():
+		case c.order != nil:
+			x := g.accumulators[i].(*extreme)
+			gs.size -= x.size()
+			x.Add(row[*c.Column], weight)
+			gs.size += x.size()
+		default:
 			g.accumulators[i].Add(row[*c.Column], weight)
 		}
 	}

@@ -19,9 +19,11 @@ func (e *edge) hop(i int, row value.Row, weight int64) error {
 		}
 		moved := e.from.chain.values.clone(row)
 		moved[last] = start
+		used := e.from.chain.meter.Used
 		if err := e.putFrom(i+1, moved, weight); err != nil {
 			return err
 		}
+		e.from.chain.meter.Restore(used)
 	}
 	return nil
 }

@@ -22,6 +22,8 @@ type Host interface {
 	MakeRoom() error
 	// BufferBytes returns how much memory the operators of the chain may use together outside their state.
 	BufferBytes() int
+	// Need reports how much memory the chain needs beyond that. An error means that the node has too little, and ends the attempt.
+	Need(bytes int) error
 	// Loading says how far an unbounded source is from the end that its input had at the start. It is empty from then on.
 	Loading() string
 	// Metadata describes the source's current record.

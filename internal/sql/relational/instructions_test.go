@@ -18,6 +18,7 @@ type oneChain struct{ relational.Host }
 
 func (oneChain) Maps(int, string) (relational.Maps, error) { return relational.MemoryMaps{}, nil }
 func (oneChain) Edge(int, int) relational.Writer           { return nil }
+func (oneChain) Need(int) error                            { return nil }
 func (oneChain) MakeRoom() error                           { return nil }
 func (oneChain) BufferBytes() int                          { return 1 << 30 }
 

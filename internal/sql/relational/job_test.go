@@ -42,6 +42,11 @@ func (shop) Database(context.Context, map[string]string) (catalog.Database, erro
 	return shopDatabase{}, nil
 }
 
+// CheckUses implements catalog.Database.
+func (shopDatabase) CheckUses(context.Context, []*planv1.Use, []string) (*catalog.Conflict, error) {
+	return nil, nil
+}
+
 func (shopDatabase) Info() catalog.Info {
 	return catalog.Info{Identity: "shop", Schema: "public", Session: &planv1.Session{}}
 }

@@ -197,6 +197,9 @@ func (n *node) fail(cause error, weight int64, final bool) error {
 
 // classify returns the text with which a failure travels to the gates, or "" if the row is never retracted.
 func (n *node) classify(cause error, weight int64, final bool) (string, error) {
+	if n.chain.fatal != nil {
+		return "", n.chain.fatal
+	}
 	skip := n.chain.options.Skip
 	if final && !skip {
 		return "", &RowError{n.index, cause}
@@ -245,13 +248,14 @@ type batch struct {
 	side   int
 	deltas []delta
 	size   int
+	// `widest` is the largest size that only a wide row can have caused.
+	widest int
 }
 
-func (b *batch) add(d delta) error {
+// add adds a delta whose row, or combined group, has the given size.
+func (b *batch) add(d delta, size int) error {
 	b.deltas = append(b.deltas, d)
-	for _, v := range d.row {
-		b.size += v.Size()
-	}
+	b.size += size
 	if len(b.deltas) < batchRows && b.size < batchBytes {
 		return nil
 	}
@@ -262,6 +266,13 @@ func (b *batch) flush() error {
 	if len(b.deltas) == 0 {
 		return nil
 	}
+	c := b.to.chain
+	defer c.meter.Restore(c.meter.Used)
+	if b.size >= batchBytes+wideRow {
+		if err := c.useWide(b.size, &b.widest); err != nil {
+			return err
+		}
+	}
 	b.to.in += uint64(len(b.deltas))
 	if err := b.to.operator.process(b.side, b.deltas); err != nil {
 		return err
@@ -270,5 +281,5 @@ func (b *batch) flush() error {
 	clear(b.deltas)
 	b.deltas = b.deltas[:0]
 	b.size = 0
-	return b.to.chain.pace(work)
+	return c.pace(work)
 }

@@ -59,6 +59,7 @@ func (p *pairs) emitPair(side int, d delta, other entry) (bool, error) {
 	if err := p.chain.pace(len(other.row)); err != nil {
 		return false, err
 	}
+	p.chain.noteTexts(len(other.row))
 	joined, rest := p.padded(side, d.row)
 	if _, err := value.DecodeRow(rest[:0], frozen(other.row)); err != nil {
 		return false, err

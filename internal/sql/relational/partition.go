@@ -88,6 +88,9 @@ func (w *window) addMember(p *partition, e entry, after int64) (err error) {
 	}
 	m.time = w.horizon.timeIn(m.values)
 	p.members = append(p.members, m)
+	if err := w.chain.meter.Use(memberOverhead + 2*len(e.row) + len(m.sortKey) + valueOverhead*len(m.values)); err != nil {
+		return err
+	}
 	return w.chain.pace(len(e.row))
 }
 

@@ -104,7 +104,7 @@ func (p *pending) storeEntry(e entry) error {
 func (p *pending) drain(order []*planv1.SortKey, use func([]sortedEntry) error) error {
 	var entries []sortedEntry
 	size := 0
-	err := scanSorted(p.scan, p.key, order, func(e sortedEntry) (bool, error) {
+	err := p.chain.scanSorted(p.scan, p.key, order, func(e sortedEntry) (bool, error) {
 		entries = append(entries, e)
 		size += len(e.row)
 		if len(entries) < batchRows && size < batchBytes {

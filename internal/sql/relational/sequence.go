@@ -3,6 +3,7 @@ package relational
 import (
 	"bytes"
 	"cmp"
+	"unsafe"
 
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 )
@@ -10,6 +11,7 @@ import (
 // sequence has each copy of the rows of a partition, in order.
 type sequence struct {
 	*history
+	chain   *Chain
 	members []*member
 	// groupOf has the group of peers of each row. `starts` has the first row of each group, and then the number of rows.
 	groupOf, starts []int
@@ -21,11 +23,14 @@ type sequence struct {
 
 // compute returns the results of a partition in which each row has the given count.
 func (w *window) compute(p *partition, count func(*member) int64) (*sequence, error) {
-	s := &sequence{history: &p.history}
+	s := &sequence{history: &p.history, chain: w.chain}
 	for _, m := range p.members {
 		s.size += min(count(m), maxPartitionBytes) * int64(memberOverhead+len(m.row)+valueOverhead*(len(m.values)+len(w.calls)))
 		if s.size > maxPartitionBytes {
 			return nil, w.tooLarge()
+		}
+		if err := w.chain.meter.Use(int(count(m)) * (memberOverhead + valueOverhead*len(w.calls))); err != nil {
+			return nil, err
 		}
 		for range count(m) {
 			s.add(m, w.chain.values.take(len(w.calls)))
@@ -33,20 +38,29 @@ func (w *window) compute(p *partition, count func(*member) int64) (*sequence, er
 	}
 	s.starts = append(s.starts, len(s.members))
 	for column, c := range w.calls {
-		resultAt, err := c.over(s, s.totals[column])
-		if err != nil {
+		if err := w.computeCall(s, column, c); err != nil {
 			return nil, err
-		}
-		for i := s.open; i < len(s.members); i++ {
-			v, cause := resultAt(i)
-			s.results[i].row[column] = v
-			s.fail(i, cause)
-			if s.size > maxPartitionBytes {
-				return nil, w.tooLarge()
-			}
 		}
 	}
 	return s, nil
+}
+
+func (w *window) computeCall(s *sequence, column int, c *windowCall) error {
+	resultAt, err := c.over(s, s.totals[column])
+	var last value.Value
+	for i := s.open; i < len(s.members) && err == nil; i++ {
+		v, cause := resultAt(i)
+		s.results[i].row[column] = v
+		s.fail(i, cause)
+		if s.size > maxPartitionBytes {
+			return w.tooLarge()
+		}
+		if c.Aggregate != nil && unsafe.StringData(v.Text()) != unsafe.StringData(last.Text()) { // rows with the same frame share their result
+			_ = w.chain.meter.Use(len(v.Text())) // the chain keeps the error
+		}
+		last, err = v, w.chain.fatal
+	}
+	return err
 }
 
 func (s *sequence) add(m *member, results value.Row) {

@@ -124,6 +124,8 @@ func (s *sessions) add(d delta) error {
 	p.first = min(p.first, at)
 	p.last = max(p.last, at)
 	s.groups.add(p.group, d.row, d.weight)
+	s.resize(t, t.size+s.groups.size)
+	s.groups.size = 0
 	return err
 }
 

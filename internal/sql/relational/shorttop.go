@@ -40,6 +40,7 @@ type shortTop struct {
 	size     int
 	expected []Ref
 	scratch  []byte
+	widest   int
 	// A new row overtakes another if the comparison of their sort keys gives less than `overtakes`.
 	overtakes int
 }
@@ -155,7 +156,7 @@ func (t *shortTop) list(key []byte) (*shortlist, error) {
 	t.byKey[frozen(list.key)] = list
 	t.changed = append(t.changed, list)
 	t.size += groupOverhead + len(stored)
-	return list, cmp.Or(err, in.err)
+	return list, cmp.Or(err, in.err, t.chain.paceWide(len(stored)))
 }
 
 func (t *shortTop) step(uint64) error {
@@ -188,6 +189,10 @@ func (t *shortTop) store(list *shortlist) error {
 	}
 	if len(t.scratch) > maxTopBytes {
 		return t.topTooLarge()
+	}
+	defer t.chain.meter.Restore(t.chain.meter.Used)
+	if err := t.chain.useWide(len(t.scratch), &t.widest); err != nil {
+		return err
 	}
 	t.added += uint64(len(t.scratch))
 	t.removed += uint64(list.storedBytes)

@@ -116,6 +116,6 @@ func (c *windowCall) collections(s *sequence) frameFunc {
 				}
 			}
 		}
-		return expr.Collect(c.Aggregate, all)
+		return s.chain.collect(c.Aggregate, all)
 	}
 }

@@ -110,10 +110,11 @@ func (t *top) add(key []byte, e entry, at int64) (err error) {
 
 // rank reads the result of a partition. If no row is ever retracted, it drops the rows after the result.
 func (t *top) rank(key []byte) (*ranking, error) {
+	defer t.chain.meter.Restore(t.chain.meter.Used)
 	r := &ranking{key: key}
 	var position, rank int64
 	var last []byte
-	err := scanSorted(t.stored.scan, key, t.top.GetOrder(), func(e sortedEntry) (bool, error) {
+	err := t.chain.scanSorted(t.stored.scan, key, t.top.GetOrder(), func(e sortedEntry) (bool, error) {
 		rank = t.nextRank(rank, position, position > 0 && bytes.Equal(e.sortKey, last))
 		if rank > t.limit {
 			if t.spec.GetAppends() {
@@ -164,6 +165,9 @@ func (t *top) include(r *ranking, e entry, position, rank int64) error {
 		r.size += entryOverhead + len(e.row)
 		if r.size > maxTopBytes {
 			return t.topTooLarge()
+		}
+		if err := t.chain.meter.Use(entryOverhead + len(e.row)); err != nil {
+			return err
 		}
 	}
 	return t.chain.pace(len(e.row))

@@ -26,6 +26,10 @@ func (t *top) flushPartition(before *ranking) error {
 	if err != nil {
 		return err
 	}
+	defer t.chain.meter.Restore(t.chain.meter.Used)
+	if err := t.chain.meter.Use(2 * (before.size + after.size)); err != nil { // their difference has copies
+		return err
+	}
 	dead := t.horizon.isDead(before.time)
 	switch {
 	case !t.horizon.isFinal():

@@ -161,6 +161,7 @@ func (w *window) fire() error {
 
 // settle emits what some changes and the horizon do to a partition, and stores the rest of that partition.
 func (w *window) settle(key []byte, changes []entry) error {
+	defer w.chain.meter.Restore(w.chain.meter.Used)
 	p, err := w.load(key, changes)
 	if err != nil {
 		return err

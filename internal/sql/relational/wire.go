@@ -37,7 +37,7 @@ func (e *edge) sendCombined(key []byte, g *group) error {
 	if e.remote == nil {
 		e.record = g.append(e.record[:0])
 		room := &e.from.chain.bytes
-		return e.local.add(delta{key: room.clone(key), combined: room.clone(e.record)})
+		return e.local.add(delta{key: room.clone(key), combined: room.clone(e.record)}, len(e.record))
 	}
 	e.begin(wireCombined, 0)
 	e.record = g.append(e.record)
@@ -109,5 +109,5 @@ func (c *Chain) receive(side int, key []byte, d delta) error {
 	if len(key) > 0 {
 		d.key = c.bytes.clone(key)
 	}
-	return c.inbox.add(d)
+	return c.inbox.add(d, d.row.Size()+len(d.combined))
 }

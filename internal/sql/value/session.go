@@ -7,9 +7,11 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// Session has the settings on which values depend. It is read-only, and so safe for concurrent use.
+// Session has the settings on which values depend. It is safe for concurrent use, unless it has a Meter.
 type Session struct {
 	Zone *Zone
+	// Meter counts the memory of expressions. It may be nil.
+	Meter *Meter
 	// Collation is the default collation.
 	Collation *planv1.Collation
 	// Version is the major version of PostgreSQL whose behaviour counts.

@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"errors"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
@@ -38,12 +39,16 @@ func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Ex
 	if expr.Name(e) == "collate" || !hasConstantValue(e) {
 		return e, expr.Check(b.Session, e)
 	}
-	evaluate, err := expr.Compile(b.Session, e)
+	session := *b.Session
+	session.Meter = &value.Meter{Granted: maxFoldingBytes, More: func() error { return errTooLargeToFold }}
+	evaluate, err := expr.Compile(&session, e)
 	if err != nil {
 		return nil, err
 	}
 	v, err := evaluate(nil)
 	switch {
+	case errors.Is(err, errTooLargeToFold):
+		return e, nil
 	case err != nil && b.unreachable && !slices.ContainsFunc(args, isLiteral):
 		return e, nil
 	case err != nil:
@@ -58,6 +63,11 @@ func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Ex
 
 // maxFolded is the size of the largest computed constant that is stored in a plan.
 const maxFolded = 4096
+
+// maxFoldingBytes limits the memory for evaluating a constant. A larger one is left to the job, which has a budget.
+const maxFoldingBytes = 8 << 20
+
+var errTooLargeToFold = errors.New("the constant is too large to fold")
 
 // constantValue returns the value of a constant, which may have COLLATE.
 func constantValue(e *planv1.Expr) (value.Value, bool) {

@@ -111,3 +111,6 @@ func (s *subtask) NullTime(_ int, message string) { s.job.NullTime = message }
 
 // Skipped implements relational.Host.
 func (s *subtask) Skipped(int, error) error { return nil }
+
+// Need implements relational.Host.
+func (*subtask) Need(int) error { return nil }

@@ -78,7 +78,7 @@ type namedType struct {
 	Class, Name string
 }
 
-// `parameter` returns the type as in [expr.Overload].
+// `parameter` returns the type as in [expr.Rival].
 func (t namedType) parameter() *planv1.Type {
 	switch {
 	case t.Class != "p":
@@ -104,7 +104,7 @@ func (o object) takesOver(use *planv1.Use, implicit []expr.Conversion) bool {
 	case use.Name != o.Name || use.Kind.String() != "USE_KIND_"+o.Kind:
 		return false
 	case isCall:
-		overload := expr.Overload{Optional: o.Optional, Variadic: o.Variadic}
+		overload := expr.Rival{Optional: o.Optional, Variadic: o.Variadic}
 		for _, t := range o.Types {
 			overload.Parameters = append(overload.Parameters, t.parameter())
 		}

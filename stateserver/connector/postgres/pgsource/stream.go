@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"runtime/debug"
 	"strings"
 	"sync"
 	"time"
@@ -23,7 +24,7 @@ const (
 	// silenceLimit is how long the source listens in vain before it gives a connection up.
 	silenceLimit = 2 * time.Minute
 	// largestChange bounds a message of the slot. It is far above the size of a record, because the message also has the columns that
-	// the source leaves out (P9).
+	// the source leaves out (P9). A message must also fit into a quarter of the heap, or it would end each node that reads the slot.
 	largestChange = 256 << 20
 	// streamBuffer is the size of the buffer for messages. gatherPause lets that buffer fill.
 	streamBuffer, gatherPause = 256 << 10, time.Millisecond
@@ -36,7 +37,7 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 		return nil, err
 	}
 	pc.RuntimeParams["replication"], pc.ValidateConnect = "database", nil
-	pc.MaxProtocolMessageBodyLen = largestChange
+	pc.MaxProtocolMessageBodyLen = int(min(largestChange, debug.SetMemoryLimit(-1)/4))
 	pc.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := c.env.Dial(ctx, network, address)
 		if err != nil {
