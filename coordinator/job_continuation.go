@@ -142,6 +142,7 @@ func (m *Machine) continueFrom(j, from jobState, r *internalv1.Restore) {
 		from.RestoreSubsumed = true // the new job inherits the claimed snapshot
 	}
 	m.takeOverSinks(j, r)
+	m.continueLogins(j)
 	j.Sinks = append(j.Sinks, own...)
 }
 

@@ -1,7 +1,10 @@
 package coordinator
 
 import (
+	"maps"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -27,6 +30,21 @@ func (m *Machine) dropChanges(j jobState, r *internalv1.Restore) {
 		}
 	}
 	r.Sinks = slices.DeleteFunc(r.Sinks, func(s *holdfastv1.SinkSnapshot) bool { return s.Spec.GetSqlGate() != nil })
+}
+
+// continueLogins lets the sinks that a SQL job has taken over use the job's address and user, since the former ones may no longer work. The
+// submission has checked that the database is the same, so the markers stay valid.
+func (m *Machine) continueLogins(j jobState) {
+	if !traits.IsSQL(j.Spec) || !m.Has(feature.SQLRebuilds) {
+		return
+	}
+	for _, s := range j.Sinks {
+		for _, o := range j.Spec.Operators {
+			if o.Uid == s.OperatorUid && o.Sink.GetSqlGate() != nil && !maps.Equal(o.Sink.Properties, sinkSpec(j, s).GetProperties()) {
+				s.Redirected = proto.CloneOf(o.Sink)
+			}
+		}
+	}
 }
 
 // yieldsToUser reports whether a submission is the leader's own repair of a SQL job that a user is about to replace or stop.

@@ -86,14 +86,18 @@ func (j *jobService) Rollback(ctx context.Context, r *holdfastv1.RollbackRequest
 // checkRollback refuses a rollback to a program that cannot read the current state, or whose states were dropped. States that the
 // program never had stay with the generation that owns them.
 func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescription, r *holdfastv1.RollbackRequest) *holdfastv1.Error {
-	if r.FromTakeOver {
-		return nil
-	}
 	was, _ := jobview.RollbackTarget(cur, r.Generation, func(id string) (*holdfastv1.JobDescription, error) { return j.ofLeader(ctx, id) })
 	if was == nil { // the log reports the error
 		return nil
 	}
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
+	if !j.s.cfg.SQL.Continues(was.Spec, cur.Spec) {
+		return coordinator.Failure(incompatible, fmt.Sprintf("generation %d has another query, whose state is gone; submit its script with --rebuild", was.Generation),
+			"job_id", cur.Summary.JobId)
+	}
+	if r.FromTakeOver {
+		return nil
+	}
 	if err := was.CheckDroppedStates(cur); err != nil {
 		return coordinator.Failure(incompatible, err.Error(), "job_id", cur.Summary.JobId)
 	}

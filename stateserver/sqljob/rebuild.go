@@ -9,7 +9,15 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
+
+// Continues implements admin.SQL.
+func (*Service) Continues(next, earlier *holdfastv1.JobSpec) bool {
+	a, _ := readStored(next.GetOperators()) // a damaged plan does not run
+	b, _ := readStored(earlier.GetOperators())
+	return a == nil || b == nil || continues(a.plan, b.plan)
+}
 
 // continues reports whether a plan can continue from the state of an earlier one.
 func continues(next, earlier *planv1.Plan) bool {

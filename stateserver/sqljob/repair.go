@@ -57,10 +57,11 @@ func (x *submission) repeat(ctx context.Context, same *stored) error {
 		t = diverged
 	}
 	if t != noTrouble {
-		if replaced, err := x.repair(ctx, same, t); replaced || err != nil && (t == diverged || !errors.As(err, new(manualRebuild))) {
+		switch replaced, err := x.repair(ctx, same, t); {
+		case t == outdated && errors.As(err, new(manualRebuild)): // the old plan may fit again
+			x.warnf("the script would now have another plan, so the job may stop again; %v", err)
+		case replaced || err != nil:
 			return err
-		} else if err != nil {
-			x.warnf("the database has changed since the job was planned. If the job stops again: %v", err)
 		}
 	}
 	if err := x.submit(ctx, same, same); err != nil || !x.response.Joined || !isSuspended(x.current) {

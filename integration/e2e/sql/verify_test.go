@@ -47,7 +47,7 @@ func TestVerify_FindsOnlyTamperedRowsUnderPgbench(t *testing.T) {
 	running.Go(func() { _ = r.pgbench(ctx, "--no-vacuum", "--client=3", "--time=3600", "--rate=500") }) // the test ends it
 	r.await("the first transactions", "SELECT count(*) > 0 FROM repeated")
 	r.verify("balance", 0)
-	r.db.Query(t, "UPDATE branches SET bid = 7 WHERE tid = 3; DELETE FROM branches WHERE tid = 4")
+	r.db.Query(t, "SET application_name = 'holdfast passes the guard'; UPDATE branches SET bid = 7 WHERE tid = 3; DELETE FROM branches WHERE tid = 4")
 	r.verify("balance", 1, "2 missing, 1 extra", "missing  (3,1)", "extra    (3,7)", "missing  (4,1)", "tellers equals")
 	r.verify("balance --limit 1", 1, "and 2 more")
 }

@@ -133,7 +133,10 @@ func (r *Registry) Forget(ctx context.Context, planned string) error {
 }
 
 func (r *Registry) giveUp(ctx context.Context, statement string, args ...string) error {
-	if ok, err := owners.usable(ctx, r.db); !ok {
+	switch err := r.install(ctx); { // a job with a bounded input has left only seals
+	case errors.Is(err, ErrNoRegistry):
+		return nil
+	case err != nil:
 		return r.explain(err)
 	}
 	return r.explain(r.change(ctx, ", given AS ("+statement+" WHERE (o.cluster, o.job, o.name) = (me.cluster, me.job, $2) AND "+inCharge+`)

@@ -1,0 +1,86 @@
+package sql
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/require"
+)
+
+func (r *rig) awaitStatus(state, cause string) {
+	r.t.Helper()
+	r.await("the state "+state, fmt.Sprintf("SELECT state = '%s' AND concat(error) LIKE '%%%s%%' FROM holdfast_status", state, cause))
+}
+
+// Q36
+func TestRepair_NeverLosesTheHistoryOfATopic(t *testing.T) {
+	t.Parallel()
+	k := kafka.Shared(t)
+	r := newRigWith(t, harness.Options{Size: 1})
+	topic := k.Topic("clicks", 1)
+	produce(t, k, topic, `{"n":1}`, `{"n":2}`, `{"n":4}`)
+	script := fmt.Sprintf(`CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s');
+		CREATE FOREIGN TABLE clicks (n int) SERVER bus OPTIONS (topic '%s'); CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM clicks`, k.Bootstrap, topic)
+	const tamper = "BEGIN; ALTER TABLE total DISABLE TRIGGER USER; UPDATE total SET sum = 0; COMMIT"
+	r.submit("total", script)
+	r.await("the sum", "SELECT sum = 7 FROM total")
+	r.db.Query(t, tamper)
+	r.await("a rebuild from the whole topic", "SELECT sum = 7 FROM total")
+
+	_, err := kadm.NewClient(k.Client()).DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 2}}})
+	require.NoError(t, err)
+	r.db.Query(t, tamper)
+	r.awaitStatus("altered", "--accept-loss")
+	r.refuses("--accept-loss", r.command("total", script, "--rebuild")...)
+	produce(t, k, topic, `{"n":8}`)
+	r.await("the sum from the job's state", "SELECT sum = 15 FROM total")
+	r.cluster.CommandLine().Must("sql", "--remove", "--name", "total")
+	r.refuses("--accept-loss", r.command("total", script)...)
+	r.submit("total", script, "--rebuild", "--accept-loss")
+	r.await("the sum of the remaining records", "SELECT sum = 12 FROM total")
+	r.awaitStatus("current", "")
+}
+
+// Q36
+func TestRepair_LeavesTheTargetOfAnInsertToTheUser(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, sales+"; CREATE TABLE totals (shop int PRIMARY KEY, n bigint)")
+	r.submit("totals", "INSERT INTO totals "+salesQuery)
+	r.change("SELECT")
+	r.db.Query(t, "ALTER TABLE sales RENAME cents TO amount")
+	r.awaitStatus("failed", "cents")
+	r.change("ALTER TABLE sales RENAME amount TO cents; DELETE FROM sales WHERE id = 1")
+	r.db.Query(t, "ALTER TABLE sales ALTER cents TYPE bigint; DELETE FROM sales WHERE id = 3")
+	r.awaitStatus("failed", "rows from it, and submit the script with --rebuild")
+	r.db.Query(t, "TRUNCATE totals")
+	r.submit("totals", "INSERT INTO totals "+salesQuery, "--rebuild")
+	r.change("SELECT")
+	r.awaitStatus("current", "")
+	r.refuses("--rebuild", "rollback", "totals", "--to", "1")
+}
+
+func TestRepair_FollowsAPromotedStandbyToItsAddress(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, sales)
+	r.submit("totals", salesScript)
+	r.change("SELECT")
+	primary := r.db
+	r.db = primary.StartReplica()
+	r.db.Promote()
+	r.session.close()
+	r.session.db = r.db
+	r.refuses("another database", r.command("totals", salesScript)...)
+	primary.Kill()
+	r.submit("totals", salesScript)
+	r.change("DELETE FROM sales WHERE id = 1")
+
+	r.db.Query(t, "DROP TABLE totals")
+	r.submit("totals", "DROP MATERIALIZED VIEW totals")
+	expectNothingLeft(t, r.db)
+}
