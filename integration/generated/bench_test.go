@@ -160,6 +160,7 @@ func BenchmarkRestore(b *testing.B) {
 		{ID: "rekey", Kind: job.Rekey, In: []string{"number"}, By: math.MaxInt32},
 		{ID: "count", Kind: job.Tally, In: []string{"rekey"}, Observed: true},
 	}}, func(m *measured) {
+		m.Setenv("HOLDFAST_EXECUTION_CHECKPOINTING_DIR", m.cluster.CheckpointDir(m.request.Name))
 		m.keys = 1
 		var used [2]float64
 		for i := range used {

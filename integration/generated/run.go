@@ -483,12 +483,11 @@ func (x *run) condition() string {
 }
 
 func (x *run) cleanUp() {
-	if x.ended != nil {
-		_ = x.once(0, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
-			_, err := jobs.Cancel(ctx, &holdfastv1.CancelRequest{Job: x.request.Name})
-			return err
-		}) // the case has failed already
-	}
+	// The cluster keeps a limited number of states. Those of finished cases would displace that of a job which is only stopped.
+	_ = x.once(0, func(ctx context.Context, jobs holdfastv1.JobServiceClient) error {
+		_, err := jobs.Cancel(ctx, &holdfastv1.CancelRequest{Job: x.request.Name, Purge: true})
+		return err
+	}) // the case has been judged already
 	if x.own != nil {
 		x.own.kill()
 	}
