@@ -18,6 +18,7 @@ NAMES = {
     "go": "Go",
     "java": "Java",
     "python": "Python",
+    "typescript": "TypeScript",
     "flink": "Flink",
     "quix": "Quix Streams",
     "bytewax": "Bytewax",
@@ -238,6 +239,23 @@ def sql() -> str:
     return "\n\n".join([origin("sql"), markdown(["a transaction changes", *loads.values()], rows), summary])
 
 
+def languages() -> str:
+    """Failover, and the cost of an idle and of a restored job, in each language."""
+    if not (report := result("languages")):
+        return ""
+    measured = report["benchmarks"]
+    rows = []
+    for language in "go", "python", "java", "typescript":
+        failover, idle, restore = (measured[f"{name}/{language}"] for name in ("Failover", "Idle", "Restore"))
+        rows.append([
+            NAMES[language],
+            f"{number(failover['s-median'])} s ({number(failover['s-longest'])})",
+            cell(idle["%-added"], "% of a core"),
+            cell(restore["core-s-restored"] / restore["core-s-new"], "times"),
+        ])
+    return "\n\n".join([origin("languages"), markdown(["", "host killed: median (longest)", "idle", "restored"], rows)])
+
+
 def sql_nexmark() -> str:
     """Nexmark's queries beside Flink SQL."""
     measured = queries("sql-nexmark")
@@ -368,6 +386,7 @@ def main() -> None:
             "connectors": connectors(),
             "large state": large_state(),
             "figures": table(),
+            "languages": languages(),
             "jobs": jobs(),
         },
         DOCS.parent / "README.md": {"headline": headline()},
