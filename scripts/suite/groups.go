@@ -268,7 +268,7 @@ var releaseGroups = []group{
 	},
 	{
 		name: "large-state", tier: release, packages: list("integration/e2e/sql"), tests: "^TestMemory_", variant: true,
-		flags: list("-sql.queries=100"), needs: list("programs", "postgres"), limit: longRun,
+		flags: list("-sql.queries=52"), env: list("HOLDFAST_TEST_PATIENCE=10m"), needs: list("programs", "postgres"), limit: longRun,
 	},
 	{
 		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",

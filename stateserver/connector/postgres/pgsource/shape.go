@@ -23,6 +23,8 @@ type shape struct {
 type columnMark struct {
 	Number  int    `json:"n"`
 	Version string `json:"v"`
+	// Definition is as in generatedColumn. It is 0 unless a SQL job computes the column, and in a state of release 0.4.0.
+	Definition uint32 `json:"d,omitempty"`
 }
 
 type partMark struct {
@@ -38,7 +40,11 @@ func shapeOf(t *table, member string) *shape {
 		s.Types[m.ID] = m.Version
 	}
 	for _, c := range t.Columns {
-		s.Columns[c.Name] = columnMark{c.Number, c.Version}
+		s.Columns[c.Name] = columnMark{Number: c.Number, Version: c.Version}
+	}
+	for _, g := range t.computed {
+		c := t.column(g.Name)
+		s.Columns[c.Name] = columnMark{c.Number, c.Version, g.Definition}
 	}
 	for _, p := range t.Parts {
 		s.Parts[p.OID] = partMark{p.File, p.Link}

@@ -14,6 +14,8 @@ import (
 // A generatedColumn is what the catalog says about computing a generated column (P21).
 type generatedColumn struct {
 	Name string
+	// Definition is the OID of the expression, which is stored again whenever the column gets another type or expression.
+	Definition uint32
 	// Published is set if the source's own publication has the stored values.
 	Published bool
 	// Stale is the condition that a row stores another value than the expression gives. It is empty for a virtual column.
@@ -23,7 +25,7 @@ type generatedColumn struct {
 }
 
 // generatedQuery takes a table and its parts. Before PostgreSQL 15, the dependencies of an expression belong to its column.
-const generatedQuery = `SELECT json_object_agg(a.attname, json_build_object('name', a.attname,
+const generatedQuery = `SELECT json_object_agg(a.attname, json_build_object('name', a.attname, 'definition', d.oid::int8,
 	'published', a.attgenerated = 's' AND current_setting('server_version_num')::int >= 180000,
 	'stale', CASE a.attgenerated WHEN 's' THEN
 		format('%I::text COLLATE "C" IS DISTINCT FROM (%s)::%s::text COLLATE "C"', a.attname, expression, format_type(a.atttypid, a.atttypmod)) END,
@@ -93,9 +95,8 @@ func (c *sqlRules) isRetyped(t *table, now *planv1.Column) bool {
 
 // rewrittenColumn returns a computed column whose stored values may have changed since a shape, or "".
 func (t *table) rewrittenColumn(was *shape) string {
-	isRewritten := slices.ContainsFunc(t.Parts, func(p part) bool { return was.Parts[p.OID].File != p.File })
 	for _, g := range t.computed {
-		if was.Columns[g.Name].Version != t.column(g.Name).Version && (isRewritten || g.Stale == "") {
+		if former := was.Columns[g.Name].Definition; former != 0 && former != g.Definition {
 			return g.Name
 		}
 	}
