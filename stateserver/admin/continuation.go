@@ -95,6 +95,8 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		if continues = view.WouldContinue(c); continues != "" {
 			e = view.CheckDrained(continues)
+		} else {
+			e = s.checkExpired(c, view.JobRecord(last.GetSummary().GetJobId()))
 		}
 	})
 	if continues == "" || e != nil {
@@ -171,4 +173,21 @@ func (s *Services) keptUntil(job string) (ms int64) {
 		}
 	})
 	return ms
+}
+
+// checkExpired refuses a new run that would silently start over, because the state of the stopped job `last` has expired. `last` may be nil.
+func (s *Services) checkExpired(c *internalv1.SubmitJob, last *internalv1.Job) *holdfastv1.Error {
+	from := c.Restore.GetFrom()
+	isPlain := c.SubmissionId != "" && c.SubmissionId != last.GetSubmissionId() && !c.Fresh && !c.StandsBy && from.GetPath()+from.GetJob() == ""
+	if !isPlain || last.GetStateKept() || s.cfg.KeepState <= 0 || c.TimeMs-last.GetEndedMs() < s.cfg.KeepState.Milliseconds() {
+		return nil
+	}
+	for _, x := range last.GetHistory() {
+		if x.Id == last.LatestCompleted && x.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE && x.SavepointPath != "" {
+			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("the job %s was stopped, and the cluster no longer "+
+				"keeps its state; continue it with `holdfast run --from-savepoint %s`, or start over with `holdfast run --fresh`",
+				coordinator.Quote(c.Spec.Name), x.SavepointPath), "job_id", last.JobId)
+		}
+	}
+	return nil
 }
