@@ -111,7 +111,9 @@ class Stream:
             if silent <= 0:
                 self.call.cancel()
                 return
-            if self.ended.wait(min(self.interval or 0.05, silent)):
+            interval = self.interval or 0.05
+            # All streams beat at the same moment, so that the process and its nodes wake once for them.
+            if self.ended.wait(min(interval - time.monotonic() % interval, silent)):
                 return
             if self.interval:
                 self._send_beat(self)
