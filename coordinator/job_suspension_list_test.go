@@ -59,7 +59,7 @@ var suspensions = []suspension{
 		"a node has no memory for the job",
 		[]string{
 			"internal/budget/excess.go judge", "internal/budget/buffer.go refuse", "stateserver/failure/memory.go NoMemory", "stateserver/memory.go watchMemory",
-			"stateserver/memory.go suspend",
+			"stateserver/memory.go suspend", "internal/budget/excess.go StopLargest",
 		},
 		[]string{remedies + "TestRemedy_NodeWithoutMemory", "integration/e2e/limits/memory_test.go TestHog_Memory", "integration/e2e/limits/simple_test.go TestHog_SimpleMode"},
 	},
@@ -143,6 +143,11 @@ var suspensions = []suspension{
 		},
 	},
 	{
+		"a window that an earlier run has closed would overwrite its row",
+		[]string{"coordinator/eventtime_reopened.go Reopened"},
+		[]string{"integration/sources/endings_test.go TestKafka_AReopenedWindowOverwritesNoRowUnasked"},
+	},
+	{
 		"a query fails on rows that cannot be corrected, or its join explodes",
 		[]string{"internal/engine/slot/steps.go Suspension", "internal/engine/sqltask/host.go Skipped", "internal/engine/sqltask/task.go explain"},
 		[]string{"integration/e2e/sql/limits_test.go TestRemedy_EachAdvisedSettingContinuesTheJob"},
@@ -159,7 +164,7 @@ var refusals = []string{
 	"internal/engine/slot/operatorstate.go operatorSnapshot", "internal/engine/slot/status.go streamError",
 	"stateserver/admin", "stateserver/failure/failure.go TooLarge", "stateserver/hosting/read.go readStatus", "stateserver/hosting/readwalk.go walkCheckpoint",
 	"stateserver/publish/problem.go explain", "stateserver/query", "stateserver/snapshots", "stateserver/stream/operatorstate.go fitsEntry",
-	"stateserver/sqljob/program.go checkChange",
+	"stateserver/sqljob/program.go checkChange", "coordinator/eventtime_reopened.go CheckDrained",
 }
 
 // Code that can suspend a job must be in the list, with a test that exists.

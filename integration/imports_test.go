@@ -105,7 +105,7 @@ var serverRooms = map[string][]string{
 	"tracing":   {},
 	"upstream":  {"connector"},
 	"runner":    {"connector"},
-	"sqljob":    {"connector", "failure", "link", "access", "admin"},
+	"sqljob":    {"connector", "failure", "jobview", "link", "access", "admin"},
 	"intake":    {"failure", "link"},
 	"shortcut":  {"link"},
 	"rest":      {"access", "failure", "intake", "jobview"},

@@ -343,7 +343,8 @@ def test_source_of_a_table_tells_no_time_before_it_is_read():
     poller.splits_added = lambda: False
     link = SimpleNamespace(send=lambda message: sent.append([(split.split, split.at_end) for split in message.source_times.splits]))
     start = HeadStart()
-    times = SourceTimes(SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals()), poller, link, start)
+    task = SimpleNamespace(is_table=True, uid="t", out_of_orderness=None, totals=Totals(), ended_through={})
+    times = SourceTimes(task, poller, link, start)
     times.tell()
     positions.reach({("t", 0): 5})
     times.tell()
