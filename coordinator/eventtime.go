@@ -270,6 +270,19 @@ func LeastWatermark(c *holdfastv1.Checkpoint, head string) (least *int64) {
 // event time. The two can differ, because a watermark advances the chain's time as soon as it arrives, but reaches an operator only
 // after the upstream timers have fired.
 func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []string, uid string) *holdfastv1.ReachedTime {
+	return reachedAt(MaxVersion, c, spec, chain, uid)
+}
+
+// hasDueTimers reports whether a subtask had not passed on all its time at a cut.
+func hasDueTimers(t *holdfastv1.SubtaskCheckpointTimes, version uint32) bool {
+	if t == nil || t.PassedWatermarkMs == nil || t.WatermarkMs == nil {
+		return false
+	}
+	dataLags := dataTimeOr(t.PassedDataTimeMs, *t.PassedWatermarkMs) < dataTimeOr(t.DataTimeMs, *t.WatermarkMs)
+	return *t.PassedWatermarkMs < *t.WatermarkMs || dataLags && feature.ReachedDataTime.EnabledAt(version)
+}
+
+func reachedAt(version uint32, c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []string, uid string) *holdfastv1.ReachedTime {
 	before := chain[:max(slices.Index(chain, uid), 0)]
 	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return hasTimers(o) && slices.Contains(before, o.Uid) }) {
 		return nil
@@ -277,7 +290,7 @@ func ReachedBy(c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpec, chain []strin
 	var least *holdfastv1.ReachedTime
 	for _, a := range c.GetAcks() {
 		t := a.GetTimes()
-		if a.OperatorUid != chain[0] || t == nil || t.PassedWatermarkMs == nil || t.WatermarkMs == nil || *t.PassedWatermarkMs >= *t.WatermarkMs {
+		if a.OperatorUid != chain[0] || !hasDueTimers(t, version) {
 			continue
 		}
 		least = cmp.Or(least, &holdfastv1.ReachedTime{WatermarkMs: math.MaxInt64, DataTimeMs: math.MaxInt64})
@@ -309,7 +322,7 @@ func continuedTimes(j jobState, c *holdfastv1.Checkpoint, version uint32) (out [
 			for _, uid := range v.Chain {
 				t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: *least, DataTimeMs: DataTimeOf(c, v.OperatorUid, hasSource(v))}
 				if feature.DataTime.EnabledAt(version) {
-					t.Reached = ReachedBy(c, j.Spec, v.Chain, uid)
+					t.Reached = reachedAt(version, c, j.Spec, v.Chain, uid)
 				}
 				out = append(out, t)
 			}

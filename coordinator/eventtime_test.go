@@ -77,6 +77,17 @@ func TestTime_WhatWasPassedOnContinuesWithTheCheckpoint(t *testing.T) {
 	}
 }
 
+func TestTime_AnOperatorAfterTimersMayLagOnlyInDataTime(t *testing.T) {
+	timers := []*holdfastv1.StateDescriptor{{Name: "timers", Kind: holdfastv1.StateKind_STATE_KIND_TIMERS}}
+	spec := &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "hold", States: timers}, {Uid: "distinct"}}}
+	c := &holdfastv1.Checkpoint{Acks: []*holdfastv1.SubtaskAck{{OperatorUid: "hold", Times: &holdfastv1.SubtaskCheckpointTimes{
+		WatermarkMs: new(int64(2000)), DataTimeMs: new(int64(1250)), PassedWatermarkMs: new(int64(2000)), PassedDataTimeMs: new(int64(600)),
+	}}}}
+	if got := ReachedBy(c, spec, []string{"hold", "distinct"}, "distinct"); got.GetDataTimeMs() != 600 {
+		t.Errorf("the operator has reached %v, want the data time 600", got)
+	}
+}
+
 // A snapshot can say that no time had reached an operator. Without timers upstream, a chain that began there would take late records.
 func TestTime_TimersOfAnotherBranchHoldNoChainBack(t *testing.T) {
 	timers := []*holdfastv1.StateDescriptor{{Name: "timers", Kind: holdfastv1.StateKind_STATE_KIND_TIMERS}}

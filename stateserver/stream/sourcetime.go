@@ -66,10 +66,10 @@ func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
 		return nil
 	}
 	m := t.passed
-	if m.Time < t.passedBefore.Time { // the cut comes before the first watermark of the attempt is passed on
+	if isBehind(m, t.passedBefore) { // the cut comes before the first watermark of the attempt is passed on
 		m = t.passedBefore
 	}
-	if !t.followed && (at == nil || m.Time >= at.Time) {
+	if !t.followed && (at == nil || !isBehind(m, *at)) {
 		return nil
 	}
 	if t.busy {
@@ -77,4 +77,9 @@ func (t *heldTime) cutMark(at *watermark.Mark) *watermark.Mark {
 	}
 	t.busy = false
 	return &m
+}
+
+// isBehind reports whether one mark precedes another. After a pause, data time advances while the watermark stays.
+func isBehind(a, b watermark.Mark) bool {
+	return a.Time < b.Time || a.Time == b.Time && a.DataTime() < b.DataTime()
 }
