@@ -107,6 +107,9 @@ func (x *logState) proposeDelayed() {
 // lastTotals adds notices about what the end of the input leaves in the state.
 func (x *logState) lastTotals(totals []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	h := &x.hold
+	if len(h.unfinished) == 0 {
+		return totals
+	}
 	var notices []*holdfastv1.OperatorTotals
 	_ = x.readLog(h.subtask, h.token, func(st keyed.Subtask, _ *keyedstate.SpaceConfig) error { // if the attempt is gone, the log refuses the frame too
 		notices = countUnfinished(h.unfinished, st, h.index)
