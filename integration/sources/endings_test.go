@@ -106,8 +106,8 @@ func TestDrain_NamesWhatItLeavesAndRefusesWhatItHasClosed(t *testing.T) {
 			require.NoError(t, <-ended)
 			r.await("ann", "bob", "ann 1000 1", "bob 1000 1")
 			r.contains(r.cluster.MustDescribe(job).Totals, "a window that is not complete: 2")
-			program()
-			r.contains(r.execute(), "stopped with --drain", "--fresh")
+			_, err := r.cluster.Submit(r.cluster.MustDescribe(job).Spec, "second") // as `holdfast run` does
+			r.contains(err, "stopped with --drain", "--fresh")
 		})
 	}
 }
