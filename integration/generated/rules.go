@@ -87,6 +87,7 @@ func inspect(c job.Case) (*inspection, error) {
 		index  int
 	}
 	newest, homes := map[partition]int64{}, map[[2]string]int{}
+	timeMayLag := false
 	for i, round := range c.Rounds {
 		straggles := false
 		// moves has the partitions whose time this round moves, and whether a tick was the last to move it.
@@ -118,6 +119,10 @@ func inspect(c job.Case) (*inspection, error) {
 		if straggles && (i == 0 || len(moves) > 0) {
 			return nil, errors.New("whether a straggler is late is certain only in a round in which time stands still")
 		}
+		if straggles && timeMayLag {
+			return nil, errors.New("a run that ends before data time has followed its records leaves that time behind, so a straggler may still count")
+		}
+		timeMayLag = timeMayLag || len(moves) > 0 && !c.Job.Strict && (round.Event == job.Stop || round.Event == job.Drain)
 		in.stragglers = in.stragglers || straggles
 		for _, byTick := range moves {
 			if !byTick && len(c.Rounds) > 1 && slices.ContainsFunc(c.Job.Nodes, func(n job.Node) bool { return n.Fails > 0 }) {
