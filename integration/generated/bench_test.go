@@ -136,14 +136,14 @@ func BenchmarkIdle(b *testing.B) {
 		{ID: "sum", Kind: job.Running, In: []string{"window"}, Observed: true},
 	}}, func(m *measured) {
 		percent := func(d time.Duration) (nodes, worker float64) {
-			nodes, worker = m.coreSeconds(func() { time.Sleep(d) })
+			nodes, worker = m.coreSeconds(func() { time.Sleep(d) }) // the measured period
 			return 100 * nodes / d.Seconds(), 100 * worker / d.Seconds()
 		}
 		time.Sleep(2 * time.Second) // the nodes have just started
 		without, _ := percent(*idleFor / 4)
 		m.start()
 		m.process(0, 1000, "window")
-		time.Sleep(*idleFor)
+		time.Sleep(*idleFor) // an idle job slows its polls and checkpoints only after a while
 		nodes, worker := percent(*idleFor)
 		m.ReportMetric(without, "%-without")
 		m.ReportMetric(worker, "%-worker")

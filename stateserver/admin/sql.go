@@ -25,7 +25,7 @@ type SQL interface {
 	// Submit answers the call SubmitSql, and Verify the call VerifySql.
 	Submit(context.Context, *holdfastv1.SubmitSqlRequest) (*holdfastv1.SubmitSqlResponse, error)
 	Verify(context.Context, *holdfastv1.VerifySqlRequest) (*holdfastv1.VerifySqlResponse, error)
-	// Continues is false if two specifications are those of SQL jobs, and the first cannot use the state of the second.
+	// Continues reports whether the plan of `next` can use the state of `earlier`. It returns true unless both are SQL jobs.
 	Continues(next, earlier *holdfastv1.JobSpec) bool
 	// SubmitProgram answers the call Submit for a program that declares queries.
 	SubmitProgram(context.Context, *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error)

@@ -81,8 +81,7 @@ func (x *submission) sweep(ctx context.Context, next *stored, inherits bool) {
 
 // release records that a job has given up those of its tables that `next` lacks. `next` is nil if the job has been removed.
 func (x *submission) release(ctx context.Context, old, next *stored) {
-	why := fmt.Sprintf("the job %s no longer maintains it; submit a script that has it with --name %[1]s, or drop it", x.response.Name)
-	// If the database is away, it soon shows a removed job as stopped anyway.
+	// If the database is away, it soon shows a removed job as stopped anyway, and the leader releases the tables that a running job omits.
 	_ = x.eachTable(ctx, old, func(registry *postgres.Registry, t postgres.Table) error {
 		switch {
 		case next.writes(t.Planned):
@@ -94,6 +93,6 @@ func (x *submission) release(ctx context.Context, old, next *stored) {
 		case next != nil:
 			x.warnf("%s is not in the script any more, so it keeps its last rows", t.Name)
 		}
-		return registry.Release(ctx, t.Planned, why)
+		return registry.Release(ctx, t.Planned)
 	})
 }

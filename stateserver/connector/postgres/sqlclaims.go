@@ -123,7 +123,8 @@ func (r *Registry) Strays(ctx context.Context) ([]Stray, error) {
 }
 
 // Release records that the job has stopped writing a table for good, which makes it an ordinary table.
-func (r *Registry) Release(ctx context.Context, planned, why string) error {
+func (r *Registry) Release(ctx context.Context, planned string) error {
+	why := fmt.Sprintf("the job %s no longer maintains it; submit a script that has it with --name %[1]s, or drop it", r.owner.Job)
 	return r.giveUp(ctx, "UPDATE holdfast_owners o SET state = 'released', error = $3, since = now(), slots = '{}', lease = NULL FROM me", planned, why)
 }
 
@@ -139,7 +140,7 @@ func (r *Registry) giveUp(ctx context.Context, statement string, args ...string)
 	case err != nil:
 		return r.explain(err)
 	}
-	return r.explain(r.change(ctx, ", given AS ("+statement+" WHERE (o.cluster, o.job, o.name) = (me.cluster, me.job, $2) AND "+inCharge+`)
+	return r.explain(r.change(ctx, ", given AS ("+statement+" WHERE (o.cluster, o.job, o.name) = (me.cluster, me.job, $2) AND o.state <> 'displaced')"+`
 		DELETE FROM holdfast_targets t USING me WHERE (t.job, t.name) = (me.job, $2)
 			AND NOT EXISTS (SELECT FROM holdfast_owners o WHERE o.name = $2 AND o.cluster <> me.cluster AND `+inCharge+")", args...))
 }

@@ -37,7 +37,8 @@ type sqlCommit struct {
 	// `replacements` has the views whose writers fill a staging table, by result.
 	replacements map[int]*replacement
 	seals        *sealing
-	// `views` has the last release of each view, by its planned name, and is nil without views. `token` is that of the last Open.
+	// `views` maps the planned name of each view to its row in holdfast_views, and is nil for a job without views. `token` identifies the
+	// last release that the commit has read.
 	views map[string]viewRow
 	token string
 	// `positions` has the last position of each source. `cleared` is set if the commit replaces rows.

@@ -30,6 +30,7 @@ const attendQuery = `SELECT set_config('application_name', concat('holdfast owne
 const standingQuery = `SELECT (SELECT count(*) FROM holdfast_owners o WHERE (o.cluster, o.job, o.slots) = (me.cluster, me.job, me.slots)
 		AND o.name = ANY (me.names) AND o.login = session_user AND ` + inCharge + `) = cardinality(me.names) AS owns,
 	EXISTS (SELECT FROM holdfast_owners o WHERE o.job = me.job AND state = 'displaced') AS succeeds,
+	ARRAY(SELECT name FROM holdfast_owners o WHERE (o.cluster, o.job) = (me.cluster, me.job) AND o.name <> ALL (me.names) AND ` + inCharge + `) AS omitted,
 	ARRAY(SELECT doubt FROM holdfast_targets t WHERE t.job = me.job AND t.name = ANY (me.names) AND doubt IS NOT NULL ORDER BY name) AS doubts FROM me`
 
 // Attend shows that the job runs, and must be called every few seconds. It claims the job's tables if no running job has them, and
@@ -38,12 +39,18 @@ func (r *Registry) Attend(ctx context.Context, runs func() bool) (Findings, erro
 	var f struct {
 		Findings
 		Installed, Owns, Succeeds bool
+		Omitted                   []string
 	}
 	if err := r.get(ctx, &f, attendQuery, fmt.Sprint(r.db.isDirect())); err != nil || f.Restoring && !f.Installed {
 		return f.Findings, err
 	}
 	if f.Installed {
 		if err := r.get(ctx, &f, standingQuery); err != nil || f.Restoring {
+			return f.Findings, err
+		}
+	}
+	for i := 0; i < len(f.Omitted) && runs(); i++ { // a submission has failed to release these tables, which would still look current
+		if err := r.Release(ctx, f.Omitted[i]); err != nil {
 			return f.Findings, err
 		}
 	}

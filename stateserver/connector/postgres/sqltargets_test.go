@@ -20,6 +20,7 @@ func TestSQLTargets(t *testing.T) {
 	} {
 		t.Run(name, run)
 	}
+	t.Run("Omitted", d.omitted)
 	t.Run("Crash", d.crash)
 }
 
@@ -140,4 +141,15 @@ func (d database) owners(t *testing.T) {
 		t.Fatalf("a stopped job keeps its view: %v", rival)
 	}
 	d.expect(t, "SELECT state FROM holdfast_status", "failed")
+}
+
+// K31: the node that has submitted a rebuild may die before it releases the views that the new script omits.
+func (d database) omitted(t *testing.T) {
+	results := []*planv1.Result{d.view(t, "kept", "k int"), d.view(t, "omitted", "k int")}
+	for _, script := range [][]*planv1.Result{results, results[:1]} {
+		r := d.registry(t, postgres.Owner{Cluster: "a", Job: "shrinks", Results: script})
+		_, err := r.Attend(t.Context(), func() bool { return true })
+		require.NoError(t, errors.Join(err, r.Report(t.Context(), "current", "")))
+	}
+	d.expect(t, "SELECT name, state FROM holdfast_status WHERE job = 'shrinks' ORDER BY 1", "kept|current", "omitted|stopped")
 }

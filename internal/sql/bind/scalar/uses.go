@@ -94,7 +94,7 @@ func (b *Binder) noteCall(call *ast.FuncCall) {
 	b.noteName(planv1.UseKind_USE_KIND_FUNCTION, call.Funcname, types...)
 }
 
-// NoteOperator notes the operator, if any, behind a call of [expr.Apply].
+// NoteOperator records the operator that a call of [expr.Apply] uses, if it uses one.
 func (b *Binder) NoteOperator(name string, operands ...*planv1.Expr) {
 	operator := expr.OperatorOf(name)
 	if operator == "" || b.Resolved || len(b.current.GetAExpr().GetName()) > 1 {

@@ -123,7 +123,7 @@ func TestAssumptions(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			if version < 15 && strings.Contains(m.setUp, "security_invoker") {
-				t.Skip("it needs PostgreSQL 15")
+				t.Skip("security_invoker needs PostgreSQL 15")
 			}
 			newTenant(t, db, name, m.setUp).migrate(m)
 		})

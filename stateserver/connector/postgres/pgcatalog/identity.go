@@ -12,8 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
-// fullIdentity first takes a lock that blocks no query or write, and for which autovacuum gives way. All queries of the table queue behind
-// the second lock, so it waits for that one only for a moment.
+// fullIdentity first takes a lock that blocks no query or write, and for which autovacuum gives way. Waiting for the second lock blocks
+// all queries of the table, so that wait has a short timeout.
 const fullIdentity = `SET LOCAL synchronous_commit = local; SET LOCAL lock_timeout = '2s'; LOCK ONLY %s IN SHARE UPDATE EXCLUSIVE MODE;
 	SET LOCAL lock_timeout = '20ms'; ALTER TABLE %[1]s REPLICA IDENTITY FULL`
 

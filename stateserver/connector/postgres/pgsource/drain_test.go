@@ -13,7 +13,7 @@ func TestDrain_SkipsOnlyLogWithoutChanges(t *testing.T) {
 	t.Parallel()
 	db := postgrestest.StartLogical(t)
 	if db.Version(t) < 17 {
-		t.Skip("it needs PostgreSQL 17")
+		t.Skip("pg_upgrade keeps slots only from PostgreSQL 17 on")
 	}
 	j, recorded := newJob(t, db, "t"), ""
 	j.spec.QuietRange = func() string { return recorded }

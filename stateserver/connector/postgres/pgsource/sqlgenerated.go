@@ -36,8 +36,8 @@ const generatedQuery = `SELECT json_object_agg(a.attname, json_build_object('nam
 FROM pg_attribute a JOIN pg_attrdef d ON d.adrelid = a.attrelid AND d.adnum = a.attnum, pg_get_expr(d.adbin, d.adrelid) expression
 WHERE a.attrelid = $1 AND a.attgenerated <> ''`
 
-// isCustomCode is the condition that a row of pg_depend refers to a function or an operator that is not built in. Printed SQL hides
-// these behind casts, NULLIF, USING and the like.
+// isCustomCode is the condition that a row of pg_depend refers to a function or an operator that is not built in. Printed SQL does not
+// name the functions and operators that casts, NULLIF or USING call.
 const isCustomCode = "refclassid IN ('pg_proc'::regclass, 'pg_operator'::regclass) AND refobjid >= 16384"
 
 // generatedColumns returns the generated columns of a table by their names.

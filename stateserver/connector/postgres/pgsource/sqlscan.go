@@ -15,8 +15,8 @@ import (
 const scanLimits = `SET tcp_user_timeout = '5min'; SET idle_in_transaction_session_timeout = '5min';
 	SELECT set_config(name, '0', false) FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout')`
 
-// guardLoop ends the server's process with the given id once a statement waits for one of its locks, because all later writes would queue
-// behind that statement. It runs in the server, so it also works while the job is stalled or frozen, and ends with the scan's transaction.
+// guardLoop ends the server's process with the given id once a statement waits for one of its locks, because all later writes would wait
+// for that statement. The loop runs in the server, so it also works while the job is stalled or frozen, and ends with the scan's transaction.
 const guardLoop = `SET ROLE NONE; DO $$ BEGIN
 	WHILE EXISTS (SELECT FROM pg_locks WHERE pid = %d) LOOP
 		PERFORM pg_terminate_backend(%[1]d) FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND %[1]d = ANY (pg_blocking_pids(pid));
