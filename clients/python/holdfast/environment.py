@@ -5,7 +5,6 @@ from __future__ import annotations
 import logging
 import os
 import sys
-import threading
 from collections.abc import Iterable
 from typing import Any
 
@@ -24,6 +23,7 @@ from .engine.chain.nodeoperators import settle_built_ins
 from .engine.chain.shortcuts import takes_shortcuts
 from .engine.chain.task import Task
 from .engine.job.execution import Execution, log_to_stderr
+from .engine.job.latch import Latch
 from .engine.job.recorderrors import Policies
 from .engine.job.release import complete
 from .engine.job.uids import judge, numbered, renamed
@@ -68,7 +68,7 @@ class StreamExecutionEnvironment(Settings):
         self.set_parallelism("auto" if auto else _number("HOLDFAST_PARALLELISM", default or 1))
         self._slots, self._max_parallelism = _number("HOLDFAST_TASK_SLOTS", 0), 0
         self._nodes: list[Node] = []
-        self._stopped = threading.Event()
+        self._stopped = Latch()
 
     @staticmethod
     def get_execution_environment() -> StreamExecutionEnvironment:

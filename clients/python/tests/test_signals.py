@@ -6,10 +6,12 @@ import sys
 from conftest import CLIENT
 
 FORKS = """
-import multiprocessing, os, signal, time
+import multiprocessing, os, signal, threading, time
+from holdfast.engine.job.latch import Latch
 from holdfast.engine.job.signals import Signals
 
-signals, fork = Signals(), multiprocessing.get_context("fork")
+stopped = Latch()
+signals, fork = Signals(stopped), multiprocessing.get_context("fork")
 signals.install()
 for _ in range(20):  # also before the child has run a line
     child = fork.Process(target=time.sleep, args=(20,))
@@ -17,9 +19,9 @@ for _ in range(20):  # also before the child has run a line
     child.terminate()
     child.join()
     assert child.exitcode == -signal.SIGTERM, child.exitcode
-os.kill(os.getpid(), signal.SIGTERM)
-while not signals.number:
-    time.sleep(0.01)
+threading.Timer(0.1, os.kill, (os.getpid(), signal.SIGTERM)).start()
+assert stopped.follower().wait(3600)
+assert signals.number == signal.SIGTERM
 print("noted")
 """
 

@@ -28,10 +28,10 @@ log = logging.getLogger("holdfast")
 class Sources(threading.Thread):
     """Asks a node to run the plan of the program's sources, and moves to the next node when one fails. This continues until
     `stop` is called or the job no longer needs the plan. In the latter case, the slots are notified too. If a node refuses the
-    plan, `fatal` says why, and `failed` is set."""
+    plan, `fatal` says why, and `failed` is called."""
 
     def __init__(
-        self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: threading.Event
+        self, nodes: Nodes, plan: simple.Plan, makers: dict[int, Callable[[], Instance]], failed: Callable[[], None]
     ) -> None:
         super().__init__(name="holdfast-sources", daemon=True)
         self._nodes, self._plan, self._makers, self._failed = nodes, plan, makers, failed
@@ -49,7 +49,7 @@ class Sources(threading.Thread):
             self._run()
         except StatusError as error:
             self.fatal = error
-            self._failed.set()
+            self._failed()
 
     def _run(self) -> None:
         # Start at the node of the first slot, so that records need not travel between nodes.

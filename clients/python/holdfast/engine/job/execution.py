@@ -47,6 +47,7 @@ from holdfast.version import __version__
 
 from .bounded import await_output
 from .jobreport import DESCRIBE, JobReport
+from .latch import Latch
 from .signals import Signals
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
@@ -93,16 +94,14 @@ _garbage = Garbage()
 
 
 class Execution:
-    """Runs one call of `execute`, and belongs to the calling thread. That thread checks for a signal every POLL seconds. The
-    signal handler can interrupt the thread anywhere, even while the thread holds a lock, so the handler only records the signal.
-    Other threads set `stopped`."""
+    """Runs one call of `execute`, and belongs to the calling thread. A signal or another thread sets `stopped`."""
 
-    def __init__(self, nodes: Nodes, program: Program, slots: int, parallelism: int, stopped: threading.Event) -> None:
+    def __init__(self, nodes: Nodes, program: Program, slots: int, parallelism: int, stopped: Latch) -> None:
         """`slots` is 0 if the program runs as many slots as the job needs. If the node does not report that number, the program
         runs one slot for each subtask.
         """
         self._nodes, self._program, self._slots, self._parallelism, self._stopped = nodes, program, slots, parallelism, stopped
-        self._signals, self.job_id = Signals(), ""
+        self._signals, self.job_id = Signals(stopped), ""
         self._release = ""  # set for a program that attaches to a job
         self._logged = -LOG_EVERY
         # called before submission with the existing job of this name
@@ -308,10 +307,11 @@ class Execution:
             release=self._release,
             process=Process(host=socket.gethostname(), pid=os.getpid(), release=self._submitted_release),
         )
-        config, done = Config(hello, self._nodes, program or self._program, self._readiness, self._log_lines), threading.Event()
+        config = Config(hello, self._nodes, program or self._program, self._readiness, self._log_lines)
+        done = self._stopped.follower()
         slots = [Slot(config) for _ in range(count)]
         threads = [_start(slot, done) for slot in slots]
-        if reading := sources and Sources(self._nodes, sources, self.on_nodes.makers, done):
+        if reading := sources and Sources(self._nodes, sources, self.on_nodes.makers, done.set):
             reading.start()
 
         def suspended(reason: int) -> None:
@@ -373,7 +373,7 @@ def _log_submitted(request: job.SubmitRequest, answer: job.SubmitResponse) -> No
         log.warning("%s", warning)
 
 
-def _start(slot: Slot, done: threading.Event) -> threading.Thread:
+def _start(slot: Slot, done: Latch) -> threading.Thread:
     def run() -> None:
         slot.run()
         if not slot.left:

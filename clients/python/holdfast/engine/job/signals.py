@@ -7,6 +7,8 @@ import signal
 import threading
 from typing import Any
 
+from .latch import Latch
+
 STOPPING = (signal.SIGINT, signal.SIGTERM)
 
 _before: dict[Any, Any] = {}  # the program's original handlers, saved while a job's handlers are installed
@@ -14,9 +16,10 @@ _forking = threading.local()  # `mask`: the signals that were blocked before thi
 
 
 class Signals:
-    """Notes the first signal in `number`; a second one ends the process. Only the main thread gets signals."""
+    """The first signal sets `number` and `stopped`; a second one ends the process. Only the main thread gets signals."""
 
-    def __init__(self) -> None:
+    def __init__(self, stopped: Latch) -> None:
+        self._stopped = stopped
         self.number, self._installed = 0, False
 
     def install(self) -> None:
@@ -35,6 +38,7 @@ class Signals:
         for again in STOPPING:
             signal.signal(again, signal.SIG_DFL)
         self.number = number
+        self._stopped.set()
 
 
 def _restore() -> None:
