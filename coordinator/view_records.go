@@ -8,16 +8,6 @@ import internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 // JobRecords returns all jobs in the order of their creation.
 func (view *View) JobRecords() []*internalv1.Job { return view.jobs }
 
-// AtRest reports whether all jobs have ended.
-func (view *View) AtRest() bool {
-	for _, j := range view.jobs {
-		if !Ended(j.Status) {
-			return false
-		}
-	}
-	return true
-}
-
 // JobRecord returns the job with the given id, or nil.
 func (view *View) JobRecord(id string) *internalv1.Job { return view.byID[id] }
 

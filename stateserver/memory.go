@@ -19,6 +19,8 @@ import (
 const (
 	// memoryEvery is the minimum interval for measuring the state in the log. Measuring takes at most 1/measureShare of the time.
 	memoryEvery, measureShare = 100 * time.Millisecond, 200
+	// After steadyAfter without a change of the log or the accounts, memory is measured only once a second.
+	steadyAfter = 3 * time.Second
 	// suspendWait is the timeout of the proposal that suspends a job.
 	suspendWait = 10 * time.Second
 )
@@ -31,6 +33,17 @@ type memoryWatch struct {
 	measured uint64
 	// `warning` is set while the budget is nearly used up.
 	warning atomic.Pointer[internalv1.MemoryWarning]
+	// `seenIndex` and `seenBytes` have been the log index and the sum of all accounts since `changed`.
+	seenIndex uint64
+	seenBytes int64
+	changed   time.Time
+}
+
+func (w *memoryWatch) isSteady(now time.Time, needed int64) bool {
+	if w.measured != w.seenIndex || needed != w.seenBytes {
+		w.seenIndex, w.seenBytes, w.changed = w.measured, needed, now
+	}
+	return now.Sub(w.changed) >= steadyAfter && w.warning.Load() == nil
 }
 
 // watchMemory keeps this node within its memory budget until ctx ends.
@@ -52,16 +65,13 @@ func (s *Server) watchMemory(ctx context.Context) {
 		for _, e := range s.cfg.Memory.Excesses() {
 			s.suspend(ctx, e)
 		}
-		// Only jobs make memory grow, so a node without jobs waits until one is submitted.
-		var submitted <-chan struct{}
-		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-			if view.AtRest() && s.memory.warning.Load() == nil {
-				pause, submitted = time.Second, events
-			}
-		})
+		var woken <-chan struct{}
+		if s.memory.isSteady(began, s.cfg.Memory.Needed()) {
+			pause, woken = time.Second, events
+		}
 		select {
 		case <-time.After(pause):
-		case <-submitted:
+		case <-woken:
 		case <-s.cfg.Memory.Found():
 		case <-ctx.Done():
 			return

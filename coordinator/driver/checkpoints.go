@@ -58,14 +58,32 @@ func (d *Driver) intervalPassed(now time.Time, j *internalv1.Job, t *jobTimers) 
 	if since < interval || since >= longestRest {
 		return since >= interval
 	}
-	rests, pause := true, time.Duration(0)
+	return since >= time.Duration(restFactor*d.restingSubtasks(now, j))*interval
+}
+
+// restingSubtasks returns the number of a job's unfinished subtasks if the whole job rests, and otherwise 0.
+func (d *Driver) restingSubtasks(now time.Time, j *internalv1.Job) int {
+	rests, n := true, 0
 	coordinator.ForSubtasks(j, func(_ *internalv1.Vertex, st *internalv1.Subtask) {
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED {
 			rests = rests && d.streamOf(now, st).GetRestingToken() == st.FencingToken
-			pause += restFactor * interval
+			n++
 		}
 	})
-	return !rests || since >= pause || needsCheckpoints(j)
+	if !rests || needsCheckpoints(j) {
+		return 0
+	}
+	return n
+}
+
+// Rests reports whether every job rests or has ended. A job's rest ends with a report or an entry of the log.
+func (d *Driver) Rests(now time.Time, view *coordinator.View) bool {
+	return !slices.ContainsFunc(view.JobRecords(), func(j *internalv1.Job) bool {
+		if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
+			return d.restingSubtasks(now, j) == 0
+		}
+		return !coordinator.Ended(j.Status)
+	})
 }
 
 // needsCheckpoints reports whether a job makes progress at checkpoints, even without records.

@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// leadTick is the interval at which the leader checks the coordinator's timers, so it bounds how late a timer may fire. Once all
-// jobs have ended, the remaining timers run for seconds or hours, and the leader checks only every restTick.
+// leadTick is the interval at which the leader checks the coordinator's timers, so it bounds how late a timer may fire. While all
+// jobs rest or have ended, the remaining timers run for seconds or hours, and the leader checks only every restTick.
 const leadTick, restTick = 10 * time.Millisecond, 500 * time.Millisecond
 
 // These constants set the pause between two steps of the driver. Each step scans every job, so under constant change the leader
@@ -267,7 +267,7 @@ func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
 			cmds = append(cmds, c)
 		}
 		// No event announces that the cluster version can be raised.
-		if len(cmds) == 0 && view.AtRest() && view.ClusterVersion() >= coordinator.MaxVersion {
+		if len(cmds) == 0 && l.driver.Rests(l.now(), view) && view.ClusterVersion() >= coordinator.MaxVersion {
 			pause = restTick
 		}
 	})
