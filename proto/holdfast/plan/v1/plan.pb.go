@@ -48,8 +48,12 @@ const (
 	Kind_KIND_INTERVAL    Kind = 17
 	Kind_KIND_JSONB       Kind = 18
 	Kind_KIND_ENUM        Kind = 19
-	// Any other type. Its values are passed on as text.
+	// Any other type. Its values are passed on as text. In plans of release 0.4.0, that includes all arrays and json.
 	Kind_KIND_OTHER Kind = 20
+	Kind_KIND_ARRAY Kind = 21
+	// A row as a value.
+	Kind_KIND_RECORD Kind = 22
+	Kind_KIND_JSON   Kind = 23
 )
 
 // Enum value maps for Kind.
@@ -76,6 +80,9 @@ var (
 		18: "KIND_JSONB",
 		19: "KIND_ENUM",
 		20: "KIND_OTHER",
+		21: "KIND_ARRAY",
+		22: "KIND_RECORD",
+		23: "KIND_JSON",
 	}
 	Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -99,6 +106,9 @@ var (
 		"KIND_JSONB":       18,
 		"KIND_ENUM":        19,
 		"KIND_OTHER":       20,
+		"KIND_ARRAY":       21,
+		"KIND_RECORD":      22,
+		"KIND_JSON":        23,
 	}
 )
 
@@ -212,6 +222,8 @@ const (
 	UseKind_USE_KIND_GENERATED_COLUMN UseKind = 10
 	// The user may read the column of the relation, which is a view.
 	UseKind_USE_KIND_VIEW_COLUMN UseKind = 11
+	// The query reads whole rows of `relation`. `name` is the number of its columns.
+	UseKind_USE_KIND_WHOLE_ROW UseKind = 60
 )
 
 // Enum value maps for UseKind.
@@ -229,6 +241,7 @@ var (
 		9:  "USE_KIND_ALL_LABELS",
 		10: "USE_KIND_GENERATED_COLUMN",
 		11: "USE_KIND_VIEW_COLUMN",
+		60: "USE_KIND_WHOLE_ROW",
 	}
 	UseKind_value = map[string]int32{
 		"USE_KIND_UNSPECIFIED":      0,
@@ -243,6 +256,7 @@ var (
 		"USE_KIND_ALL_LABELS":       9,
 		"USE_KIND_GENERATED_COLUMN": 10,
 		"USE_KIND_VIEW_COLUMN":      11,
+		"USE_KIND_WHOLE_ROW":        60,
 	}
 )
 
@@ -701,12 +715,16 @@ type Type struct {
 	Kind  Kind                   `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.plan.v1.Kind" json:"kind,omitempty"`
 	// As atttypmod. Unset for -1.
 	Modifier *int32 `protobuf:"varint,2,opt,name=modifier,proto3,oneof" json:"modifier,omitempty"`
-	// For ENUM and OTHER: the name as format_type gives it with an empty search path.
+	// For ENUM and OTHER: the name as format_type gives it with an empty search path. An ARRAY has that name without the modifier.
 	Name string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	// The labels of an ENUM, in order.
 	Labels []string `protobuf:"bytes,4,rep,name=labels,proto3" json:"labels,omitempty"`
 	// Unset means the session's collation.
-	Collation     *Collation `protobuf:"bytes,5,opt,name=collation,proto3" json:"collation,omitempty"`
+	Collation *Collation `protobuf:"bytes,5,opt,name=collation,proto3" json:"collation,omitempty"`
+	// The element of an ARRAY, which is neither ARRAY nor OTHER. As in PostgreSQL, the array has the element's modifier and collation.
+	Element *Type `protobuf:"bytes,60,opt,name=element,proto3" json:"element,omitempty"`
+	// The fields of a RECORD.
+	Fields        []*Column `protobuf:"bytes,61,rep,name=fields,proto3" json:"fields,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -772,6 +790,20 @@ func (x *Type) GetLabels() []string {
 func (x *Type) GetCollation() *Collation {
 	if x != nil {
 		return x.Collation
+	}
+	return nil
+}
+
+func (x *Type) GetElement() *Type {
+	if x != nil {
+		return x.Element
+	}
+	return nil
+}
+
+func (x *Type) GetFields() []*Column {
+	if x != nil {
+		return x.Fields
 	}
 	return nil
 }
@@ -948,7 +980,9 @@ type Column struct {
 	// Set if the type was inferred from a sample of files.
 	Inferred bool `protobuf:"varint,5,opt,name=inferred,proto3" json:"inferred,omitempty"`
 	// Set if the column of a topic is not a field, but the record's "timestamp", "offset" or "partition".
-	Metadata      string `protobuf:"bytes,45,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	Metadata string `protobuf:"bytes,45,opt,name=metadata,proto3" json:"metadata,omitempty"`
+	// Set if a program gets the column as a string with PostgreSQL's text, in UTC.
+	AsText        bool `protobuf:"varint,60,opt,name=as_text,json=asText,proto3" json:"as_text,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1023,6 +1057,13 @@ func (x *Column) GetMetadata() string {
 		return x.Metadata
 	}
 	return ""
+}
+
+func (x *Column) GetAsText() bool {
+	if x != nil {
+		return x.AsText
+	}
+	return false
 }
 
 // Operator is one operator of the job.
@@ -3355,13 +3396,15 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\bprovider\x18\x02 \x01(\tR\bprovider\x12\x18\n" +
 	"\acollate\x18\x03 \x01(\tR\acollate\x12\x14\n" +
 	"\x05ctype\x18\x04 \x01(\tR\x05ctype\x12*\n" +
-	"\x10nondeterministic\x18\x05 \x01(\bR\x10nondeterministic\"\xc7\x01\n" +
+	"\x10nondeterministic\x18\x05 \x01(\bR\x10nondeterministic\"\xab\x02\n" +
 	"\x04Type\x12*\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x16.holdfast.plan.v1.KindR\x04kind\x12\x1f\n" +
 	"\bmodifier\x18\x02 \x01(\x05H\x00R\bmodifier\x88\x01\x01\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
 	"\x06labels\x18\x04 \x03(\tR\x06labels\x129\n" +
-	"\tcollation\x18\x05 \x01(\v2\x1b.holdfast.plan.v1.CollationR\tcollationB\v\n" +
+	"\tcollation\x18\x05 \x01(\v2\x1b.holdfast.plan.v1.CollationR\tcollation\x120\n" +
+	"\aelement\x18< \x01(\v2\x16.holdfast.plan.v1.TypeR\aelement\x120\n" +
+	"\x06fields\x18= \x03(\v2\x18.holdfast.plan.v1.ColumnR\x06fieldsB\v\n" +
 	"\t_modifier\"\xa0\x01\n" +
 	"\x04Expr\x12*\n" +
 	"\x04type\x18\x01 \x01(\v2\x16.holdfast.plan.v1.TypeR\x04type\x12\x18\n" +
@@ -3371,14 +3414,15 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04node\"X\n" +
 	"\x04Call\x12\x1a\n" +
 	"\bfunction\x18\x01 \x01(\rR\bfunction\x124\n" +
-	"\targuments\x18\x02 \x03(\v2\x16.holdfast.plan.v1.ExprR\targuments\"\xb1\x01\n" +
+	"\targuments\x18\x02 \x03(\v2\x16.holdfast.plan.v1.ExprR\targuments\"\xca\x01\n" +
 	"\x06Column\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x04type\x18\x02 \x01(\v2\x16.holdfast.plan.v1.TypeR\x04type\x12\x19\n" +
 	"\bnot_null\x18\x03 \x01(\bR\anotNull\x12\x14\n" +
 	"\x05field\x18\x04 \x03(\tR\x05field\x12\x1a\n" +
 	"\binferred\x18\x05 \x01(\bR\binferred\x12\x1a\n" +
-	"\bmetadata\x18- \x01(\tR\bmetadata\"\xef\x05\n" +
+	"\bmetadata\x18- \x01(\tR\bmetadata\x12\x17\n" +
+	"\aas_text\x18< \x01(\bR\x06asText\"\xef\x05\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12/\n" +
@@ -3559,7 +3603,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06unique\x18\x05 \x01(\bR\x06unique\x12\x1c\n" +
 	"\tsurrogate\x18\x06 \x01(\bR\tsurrogate\x12\x14\n" +
 	"\x05owned\x18\a \x01(\bR\x05owned\x12/\n" +
-	"\x05order\x18\b \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order*\xe5\x02\n" +
+	"\x05order\x18\b \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order*\x95\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_BOOL\x10\x01\x12\r\n" +
@@ -3585,12 +3629,16 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"KIND_JSONB\x10\x12\x12\r\n" +
 	"\tKIND_ENUM\x10\x13\x12\x0e\n" +
 	"\n" +
-	"KIND_OTHER\x10\x14*b\n" +
+	"KIND_OTHER\x10\x14\x12\x0e\n" +
+	"\n" +
+	"KIND_ARRAY\x10\x15\x12\x0f\n" +
+	"\vKIND_RECORD\x10\x16\x12\r\n" +
+	"\tKIND_JSON\x10\x17*b\n" +
 	"\bEncoding\x12\x18\n" +
 	"\x14ENCODING_UNSPECIFIED\x10\x00\x12\x13\n" +
 	"\x0fENCODING_TUPLES\x10\x01\x12\x11\n" +
 	"\rENCODING_ROWS\x10\x02\x12\x14\n" +
-	"\x10ENCODING_CHANGES\x10\x03*\xa8\x02\n" +
+	"\x10ENCODING_CHANGES\x10\x03*\xc0\x02\n" +
 	"\aUseKind\x12\x18\n" +
 	"\x14USE_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11USE_KIND_FUNCTION\x10\x01\x12\x15\n" +
@@ -3604,7 +3652,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x13USE_KIND_ALL_LABELS\x10\t\x12\x1d\n" +
 	"\x19USE_KIND_GENERATED_COLUMN\x10\n" +
 	"\x12\x18\n" +
-	"\x14USE_KIND_VIEW_COLUMN\x10\v*d\n" +
+	"\x14USE_KIND_VIEW_COLUMN\x10\v\x12\x16\n" +
+	"\x12USE_KIND_WHOLE_ROW\x10<*d\n" +
 	"\aRanking\x12\x17\n" +
 	"\x13RANKING_UNSPECIFIED\x10\x00\x12\x16\n" +
 	"\x12RANKING_ROW_NUMBER\x10\x01\x12\x10\n" +
@@ -3697,88 +3746,90 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	8,  // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
 	0,  // 3: holdfast.plan.v1.Type.kind:type_name -> holdfast.plan.v1.Kind
 	8,  // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
-	9,  // 5: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
-	11, // 6: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
-	10, // 7: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
-	9,  // 8: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
-	14, // 9: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	35, // 10: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
-	18, // 11: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
-	22, // 12: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
-	23, // 13: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	26, // 14: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	29, // 15: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
-	25, // 16: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	41, // 17: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	38, // 18: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	39, // 19: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	30, // 20: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
-	15, // 21: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
-	10, // 22: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	16, // 23: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
-	10, // 24: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	37, // 25: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	10, // 26: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	43, // 27: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	17, // 28: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 29: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	21, // 30: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	44, // 31: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	34, // 32: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	19, // 33: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	20, // 34: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	2,  // 35: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,  // 36: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12, // 37: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	16, // 38: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	45, // 39: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	24, // 40: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	24, // 41: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10, // 42: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10, // 43: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	23, // 44: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,  // 45: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	27, // 46: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,  // 47: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,  // 48: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	28, // 49: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,  // 50: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	28, // 51: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	28, // 52: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,  // 53: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,  // 54: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	28, // 55: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	28, // 56: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	31, // 57: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,  // 58: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	27, // 59: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10, // 60: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,  // 61: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	32, // 62: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	33, // 63: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	33, // 64: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10, // 65: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10, // 66: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	10, // 67: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	36, // 68: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10, // 69: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10, // 70: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10, // 71: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	26, // 72: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10, // 73: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	40, // 74: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10, // 75: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10, // 76: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	17, // 77: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 78: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	42, // 79: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12, // 80: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	28, // 81: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	82, // [82:82] is the sub-list for method output_type
-	82, // [82:82] is the sub-list for method input_type
-	82, // [82:82] is the sub-list for extension type_name
-	82, // [82:82] is the sub-list for extension extendee
-	0,  // [0:82] is the sub-list for field type_name
+	9,  // 5: holdfast.plan.v1.Type.element:type_name -> holdfast.plan.v1.Type
+	12, // 6: holdfast.plan.v1.Type.fields:type_name -> holdfast.plan.v1.Column
+	9,  // 7: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
+	11, // 8: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
+	10, // 9: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
+	9,  // 10: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
+	14, // 11: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
+	35, // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	18, // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
+	22, // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
+	23, // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
+	26, // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	29, // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	25, // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
+	41, // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	38, // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	39, // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	30, // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	15, // 23: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
+	10, // 24: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
+	16, // 25: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	10, // 26: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
+	37, // 27: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	10, // 28: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	43, // 29: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	17, // 30: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 31: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
+	21, // 32: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	44, // 33: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	34, // 34: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	19, // 35: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	20, // 36: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	2,  // 37: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,  // 38: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12, // 39: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	16, // 40: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	45, // 41: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	24, // 42: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	24, // 43: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10, // 44: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10, // 45: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	23, // 46: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,  // 47: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	27, // 48: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,  // 49: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,  // 50: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	28, // 51: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,  // 52: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	28, // 53: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	28, // 54: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,  // 55: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,  // 56: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	28, // 57: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	28, // 58: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	31, // 59: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,  // 60: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	27, // 61: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10, // 62: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,  // 63: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	32, // 64: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	33, // 65: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	33, // 66: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10, // 67: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10, // 68: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	10, // 69: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	36, // 70: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10, // 71: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10, // 72: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10, // 73: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	26, // 74: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10, // 75: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	40, // 76: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10, // 77: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10, // 78: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	17, // 79: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 80: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	42, // 81: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12, // 82: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	28, // 83: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	84, // [84:84] is the sub-list for method output_type
+	84, // [84:84] is the sub-list for method input_type
+	84, // [84:84] is the sub-list for extension type_name
+	84, // [84:84] is the sub-list for extension extendee
+	0,  // [0:84] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
