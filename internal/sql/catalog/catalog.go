@@ -45,6 +45,8 @@ type Info struct {
 	// Schema is the schema in which CREATE puts a name that has none.
 	Schema  string
 	Session *planv1.Session
+	// Settings has the settings on which the result of a query depends, by their names in pg_settings.
+	Settings map[string]string
 }
 
 // Table is a table or a view.
@@ -59,6 +61,8 @@ type Table struct {
 	Definition string
 	// Unfollowable says why the table's changes cannot be read, and what to do. It is empty if they can.
 	Unfollowable string
+	// NeedsSetUp is set if the table is Unfollowable only because of the server's settings or the user's privileges.
+	NeedsSetUp bool
 	// LacksIdentity is set if the table has neither a Key nor REPLICA IDENTITY FULL, so that only its inserts can be read.
 	LacksIdentity bool
 	// MayGetIdentity is set if the submission of a job may give such a table REPLICA IDENTITY FULL.

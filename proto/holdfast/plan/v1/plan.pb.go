@@ -1644,7 +1644,9 @@ type Source struct {
 	// Set if the source moves event time. It then has one relation, which appends.
 	EventTime *EventTime `protobuf:"bytes,25,opt,name=event_time,json=eventTime,proto3" json:"event_time,omitempty"`
 	// What else the plan assumes of a PostgreSQL database. No state depends on it. Unset in plans of release 0.4.0.
-	Assumptions   *Assumptions `protobuf:"bytes,6,opt,name=assumptions,proto3" json:"assumptions,omitempty"`
+	Assumptions *Assumptions `protobuf:"bytes,6,opt,name=assumptions,proto3" json:"assumptions,omitempty"`
+	// Set if the relations are the results of queries that PostgreSQL runs.
+	Recomputation *Recomputation `protobuf:"bytes,80,opt,name=recomputation,proto3" json:"recomputation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1728,6 +1730,168 @@ func (x *Source) GetAssumptions() *Assumptions {
 	return nil
 }
 
+func (x *Source) GetRecomputation() *Recomputation {
+	if x != nil {
+		return x.Recomputation
+	}
+	return nil
+}
+
+// Recomputation has the recomputed views of a job.
+type Recomputation struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The query of each relation of the source. A relation has the query's columns as text, and then its key: a hash of the row, and the
+	// number of the copy.
+	Queries []*Query `protobuf:"bytes,1,rep,name=queries,proto3" json:"queries,omitempty"`
+	// Statements that create the script's views and functions as temporary objects.
+	Definitions []string `protobuf:"bytes,2,rep,name=definitions,proto3" json:"definitions,omitempty"`
+	// The tables whose changes make queries run again.
+	Watched []*Relation `protobuf:"bytes,3,rep,name=watched,proto3" json:"watched,omitempty"`
+	// The settings of PostgreSQL under which the queries run.
+	Settings      map[string]string `protobuf:"bytes,4,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Recomputation) Reset() {
+	*x = Recomputation{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Recomputation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Recomputation) ProtoMessage() {}
+
+func (x *Recomputation) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Recomputation.ProtoReflect.Descriptor instead.
+func (*Recomputation) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *Recomputation) GetQueries() []*Query {
+	if x != nil {
+		return x.Queries
+	}
+	return nil
+}
+
+func (x *Recomputation) GetDefinitions() []string {
+	if x != nil {
+		return x.Definitions
+	}
+	return nil
+}
+
+func (x *Recomputation) GetWatched() []*Relation {
+	if x != nil {
+		return x.Watched
+	}
+	return nil
+}
+
+func (x *Recomputation) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+// Query is the query of a recomputed view.
+type Query struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Text  string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`
+	// The indexes of the definitions that it needs, in order.
+	Definitions []uint32 `protobuf:"varint,2,rep,packed,name=definitions,proto3" json:"definitions,omitempty"`
+	// The indexes of the watched tables that it reads.
+	Inputs []uint32 `protobuf:"varint,3,rep,packed,name=inputs,proto3" json:"inputs,omitempty"`
+	// Why the query runs at intervals. Empty if it runs only when an input has changed.
+	Periodic string `protobuf:"bytes,4,opt,name=periodic,proto3" json:"periodic,omitempty"`
+	// Why the view is not incremental.
+	Reasons       []string `protobuf:"bytes,5,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Query) Reset() {
+	*x = Query{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Query) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Query) ProtoMessage() {}
+
+func (x *Query) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Query.ProtoReflect.Descriptor instead.
+func (*Query) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{14}
+}
+
+func (x *Query) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *Query) GetDefinitions() []uint32 {
+	if x != nil {
+		return x.Definitions
+	}
+	return nil
+}
+
+func (x *Query) GetInputs() []uint32 {
+	if x != nil {
+		return x.Inputs
+	}
+	return nil
+}
+
+func (x *Query) GetPeriodic() string {
+	if x != nil {
+		return x.Periodic
+	}
+	return ""
+}
+
+func (x *Query) GetReasons() []string {
+	if x != nil {
+		return x.Reasons
+	}
+	return nil
+}
+
 // Assumptions lists what must stay true of a database, besides its tables and views, for a plan to mean what its query means.
 type Assumptions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1738,7 +1902,7 @@ type Assumptions struct {
 
 func (x *Assumptions) Reset() {
 	*x = Assumptions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1750,7 +1914,7 @@ func (x *Assumptions) String() string {
 func (*Assumptions) ProtoMessage() {}
 
 func (x *Assumptions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1763,7 +1927,7 @@ func (x *Assumptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assumptions.ProtoReflect.Descriptor instead.
 func (*Assumptions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Assumptions) GetUses() []*Use {
@@ -1787,7 +1951,7 @@ type Use struct {
 
 func (x *Use) Reset() {
 	*x = Use{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1799,7 +1963,7 @@ func (x *Use) String() string {
 func (*Use) ProtoMessage() {}
 
 func (x *Use) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1812,7 +1976,7 @@ func (x *Use) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Use.ProtoReflect.Descriptor instead.
 func (*Use) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Use) GetKind() UseKind {
@@ -1865,7 +2029,7 @@ type Relation struct {
 
 func (x *Relation) Reset() {
 	*x = Relation{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1877,7 +2041,7 @@ func (x *Relation) String() string {
 func (*Relation) ProtoMessage() {}
 
 func (x *Relation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1890,7 +2054,7 @@ func (x *Relation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relation.ProtoReflect.Descriptor instead.
 func (*Relation) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Relation) GetSchema() string {
@@ -1958,7 +2122,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1970,7 +2134,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1983,7 +2147,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
 }
 
 // Join emits the columns of the left row, and then those of the right row. Without keys it must be single.
@@ -2001,7 +2165,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2013,7 +2177,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2026,7 +2190,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Join) GetLeft() *JoinSide {
@@ -2070,7 +2234,7 @@ type JoinSide struct {
 
 func (x *JoinSide) Reset() {
 	*x = JoinSide{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2082,7 +2246,7 @@ func (x *JoinSide) String() string {
 func (*JoinSide) ProtoMessage() {}
 
 func (x *JoinSide) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2095,7 +2259,7 @@ func (x *JoinSide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinSide.ProtoReflect.Descriptor instead.
 func (*JoinSide) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *JoinSide) GetWidth() uint32 {
@@ -2129,7 +2293,7 @@ type Lookup struct {
 
 func (x *Lookup) Reset() {
 	*x = Lookup{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2141,7 +2305,7 @@ func (x *Lookup) String() string {
 func (*Lookup) ProtoMessage() {}
 
 func (x *Lookup) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2154,7 +2318,7 @@ func (x *Lookup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lookup.ProtoReflect.Descriptor instead.
 func (*Lookup) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Lookup) GetJoin() *Join {
@@ -2176,7 +2340,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2188,7 +2352,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2201,7 +2365,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Aggregate) GetKeys() []*Type {
@@ -2235,7 +2399,7 @@ type AggregateCall struct {
 
 func (x *AggregateCall) Reset() {
 	*x = AggregateCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2247,7 +2411,7 @@ func (x *AggregateCall) String() string {
 func (*AggregateCall) ProtoMessage() {}
 
 func (x *AggregateCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2260,7 +2424,7 @@ func (x *AggregateCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateCall.ProtoReflect.Descriptor instead.
 func (*AggregateCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *AggregateCall) GetFunction() uint32 {
@@ -2317,7 +2481,7 @@ type SortKey struct {
 
 func (x *SortKey) Reset() {
 	*x = SortKey{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2329,7 +2493,7 @@ func (x *SortKey) String() string {
 func (*SortKey) ProtoMessage() {}
 
 func (x *SortKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2342,7 +2506,7 @@ func (x *SortKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SortKey.ProtoReflect.Descriptor instead.
 func (*SortKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *SortKey) GetColumn() uint32 {
@@ -2394,7 +2558,7 @@ type Top struct {
 
 func (x *Top) Reset() {
 	*x = Top{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2406,7 +2570,7 @@ func (x *Top) String() string {
 func (*Top) ProtoMessage() {}
 
 func (x *Top) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2419,7 +2583,7 @@ func (x *Top) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Top.ProtoReflect.Descriptor instead.
 func (*Top) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Top) GetPartition() []*SortKey {
@@ -2493,7 +2657,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2505,7 +2669,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2518,7 +2682,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Window) GetPartition() []*SortKey {
@@ -2565,7 +2729,7 @@ type WindowCall struct {
 
 func (x *WindowCall) Reset() {
 	*x = WindowCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2577,7 +2741,7 @@ func (x *WindowCall) String() string {
 func (*WindowCall) ProtoMessage() {}
 
 func (x *WindowCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2590,7 +2754,7 @@ func (x *WindowCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowCall.ProtoReflect.Descriptor instead.
 func (*WindowCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *WindowCall) GetFunction() WindowFunction {
@@ -2645,7 +2809,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2657,7 +2821,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2670,7 +2834,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Frame) GetRows() bool {
@@ -2723,7 +2887,7 @@ type FrameBound struct {
 
 func (x *FrameBound) Reset() {
 	*x = FrameBound{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2735,7 +2899,7 @@ func (x *FrameBound) String() string {
 func (*FrameBound) ProtoMessage() {}
 
 func (x *FrameBound) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2748,7 +2912,7 @@ func (x *FrameBound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameBound.ProtoReflect.Descriptor instead.
 func (*FrameBound) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FrameBound) GetDistance() int64 {
@@ -2784,7 +2948,7 @@ type EventTime struct {
 
 func (x *EventTime) Reset() {
 	*x = EventTime{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2796,7 +2960,7 @@ func (x *EventTime) String() string {
 func (*EventTime) ProtoMessage() {}
 
 func (x *EventTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2809,7 +2973,7 @@ func (x *EventTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventTime.ProtoReflect.Descriptor instead.
 func (*EventTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *EventTime) GetTime() *Expr {
@@ -2839,7 +3003,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2851,7 +3015,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2864,7 +3028,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Expiry) GetHorizons() []*Horizon {
@@ -2899,7 +3063,7 @@ type Horizon struct {
 
 func (x *Horizon) Reset() {
 	*x = Horizon{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2911,7 +3075,7 @@ func (x *Horizon) String() string {
 func (*Horizon) ProtoMessage() {}
 
 func (x *Horizon) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2924,7 +3088,7 @@ func (x *Horizon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Horizon.ProtoReflect.Descriptor instead.
 func (*Horizon) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Horizon) GetFloor() *Expr {
@@ -2980,7 +3144,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2992,7 +3156,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3005,7 +3169,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Hop) GetSlide() int64 {
@@ -3036,7 +3200,7 @@ type Sessions struct {
 
 func (x *Sessions) Reset() {
 	*x = Sessions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3048,7 +3212,7 @@ func (x *Sessions) String() string {
 func (*Sessions) ProtoMessage() {}
 
 func (x *Sessions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3061,7 +3225,7 @@ func (x *Sessions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sessions.ProtoReflect.Descriptor instead.
 func (*Sessions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Sessions) GetAggregate() *Aggregate {
@@ -3097,7 +3261,7 @@ type Clock struct {
 
 func (x *Clock) Reset() {
 	*x = Clock{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3109,7 +3273,7 @@ func (x *Clock) String() string {
 func (*Clock) ProtoMessage() {}
 
 func (x *Clock) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3122,7 +3286,7 @@ func (x *Clock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Clock.ProtoReflect.Descriptor instead.
 func (*Clock) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Clock) GetCondition() *Expr {
@@ -3152,7 +3316,7 @@ type ClockComparison struct {
 
 func (x *ClockComparison) Reset() {
 	*x = ClockComparison{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3164,7 +3328,7 @@ func (x *ClockComparison) String() string {
 func (*ClockComparison) ProtoMessage() {}
 
 func (x *ClockComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3177,7 +3341,7 @@ func (x *ClockComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockComparison.ProtoReflect.Descriptor instead.
 func (*ClockComparison) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ClockComparison) GetTime() *Expr {
@@ -3209,7 +3373,7 @@ type Gate struct {
 
 func (x *Gate) Reset() {
 	*x = Gate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3221,7 +3385,7 @@ func (x *Gate) String() string {
 func (*Gate) ProtoMessage() {}
 
 func (x *Gate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3234,7 +3398,7 @@ func (x *Gate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gate.ProtoReflect.Descriptor instead.
 func (*Gate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Gate) GetConnector() *Connector {
@@ -3289,7 +3453,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3301,7 +3465,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3314,7 +3478,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Result) GetSchema() string {
@@ -3464,7 +3628,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"properties\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc1\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x04\n" +
 	"\x06Source\x129\n" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x128\n" +
@@ -3473,11 +3637,26 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x05views\x18\x05 \x03(\v2#.holdfast.plan.v1.Source.ViewsEntryR\x05views\x12:\n" +
 	"\n" +
 	"event_time\x18\x19 \x01(\v2\x1b.holdfast.plan.v1.EventTimeR\teventTime\x12?\n" +
-	"\vassumptions\x18\x06 \x01(\v2\x1d.holdfast.plan.v1.AssumptionsR\vassumptions\x1a8\n" +
+	"\vassumptions\x18\x06 \x01(\v2\x1d.holdfast.plan.v1.AssumptionsR\vassumptions\x12E\n" +
+	"\rrecomputation\x18P \x01(\v2\x1f.holdfast.plan.v1.RecomputationR\rrecomputation\x1a8\n" +
 	"\n" +
 	"ViewsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"8\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa2\x02\n" +
+	"\rRecomputation\x121\n" +
+	"\aqueries\x18\x01 \x03(\v2\x17.holdfast.plan.v1.QueryR\aqueries\x12 \n" +
+	"\vdefinitions\x18\x02 \x03(\tR\vdefinitions\x124\n" +
+	"\awatched\x18\x03 \x03(\v2\x1a.holdfast.plan.v1.RelationR\awatched\x12I\n" +
+	"\bsettings\x18\x04 \x03(\v2-.holdfast.plan.v1.Recomputation.SettingsEntryR\bsettings\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\x05Query\x12\x12\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
+	"\vdefinitions\x18\x02 \x03(\rR\vdefinitions\x12\x16\n" +
+	"\x06inputs\x18\x03 \x03(\rR\x06inputs\x12\x1a\n" +
+	"\bperiodic\x18\x04 \x01(\tR\bperiodic\x12\x18\n" +
+	"\areasons\x18\x05 \x03(\tR\areasons\"8\n" +
 	"\vAssumptions\x12)\n" +
 	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\"\x92\x01\n" +
 	"\x03Use\x12-\n" +
@@ -3691,7 +3870,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),               // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
@@ -3712,33 +3891,36 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*Row)(nil),             // 16: holdfast.plan.v1.Row
 	(*Connector)(nil),       // 17: holdfast.plan.v1.Connector
 	(*Source)(nil),          // 18: holdfast.plan.v1.Source
-	(*Assumptions)(nil),     // 19: holdfast.plan.v1.Assumptions
-	(*Use)(nil),             // 20: holdfast.plan.v1.Use
-	(*Relation)(nil),        // 21: holdfast.plan.v1.Relation
-	(*Table)(nil),           // 22: holdfast.plan.v1.Table
-	(*Join)(nil),            // 23: holdfast.plan.v1.Join
-	(*JoinSide)(nil),        // 24: holdfast.plan.v1.JoinSide
-	(*Lookup)(nil),          // 25: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),       // 26: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),   // 27: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),         // 28: holdfast.plan.v1.SortKey
-	(*Top)(nil),             // 29: holdfast.plan.v1.Top
-	(*Window)(nil),          // 30: holdfast.plan.v1.Window
-	(*WindowCall)(nil),      // 31: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),           // 32: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),      // 33: holdfast.plan.v1.FrameBound
-	(*EventTime)(nil),       // 34: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),          // 35: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),         // 36: holdfast.plan.v1.Horizon
-	(*Hop)(nil),             // 37: holdfast.plan.v1.Hop
-	(*Sessions)(nil),        // 38: holdfast.plan.v1.Sessions
-	(*Clock)(nil),           // 39: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil), // 40: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),            // 41: holdfast.plan.v1.Gate
-	(*Result)(nil),          // 42: holdfast.plan.v1.Result
-	nil,                     // 43: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 44: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 45: holdfast.plan.v1.Relation.GeneratedEntry
+	(*Recomputation)(nil),   // 19: holdfast.plan.v1.Recomputation
+	(*Query)(nil),           // 20: holdfast.plan.v1.Query
+	(*Assumptions)(nil),     // 21: holdfast.plan.v1.Assumptions
+	(*Use)(nil),             // 22: holdfast.plan.v1.Use
+	(*Relation)(nil),        // 23: holdfast.plan.v1.Relation
+	(*Table)(nil),           // 24: holdfast.plan.v1.Table
+	(*Join)(nil),            // 25: holdfast.plan.v1.Join
+	(*JoinSide)(nil),        // 26: holdfast.plan.v1.JoinSide
+	(*Lookup)(nil),          // 27: holdfast.plan.v1.Lookup
+	(*Aggregate)(nil),       // 28: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),   // 29: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),         // 30: holdfast.plan.v1.SortKey
+	(*Top)(nil),             // 31: holdfast.plan.v1.Top
+	(*Window)(nil),          // 32: holdfast.plan.v1.Window
+	(*WindowCall)(nil),      // 33: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),           // 34: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),      // 35: holdfast.plan.v1.FrameBound
+	(*EventTime)(nil),       // 36: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),          // 37: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),         // 38: holdfast.plan.v1.Horizon
+	(*Hop)(nil),             // 39: holdfast.plan.v1.Hop
+	(*Sessions)(nil),        // 40: holdfast.plan.v1.Sessions
+	(*Clock)(nil),           // 41: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil), // 42: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),            // 43: holdfast.plan.v1.Gate
+	(*Result)(nil),          // 44: holdfast.plan.v1.Result
+	nil,                     // 45: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                     // 46: holdfast.plan.v1.Source.ViewsEntry
+	nil,                     // 47: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                     // 48: holdfast.plan.v1.Relation.GeneratedEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	13, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -3753,83 +3935,87 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	10, // 9: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
 	9,  // 10: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
 	14, // 11: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	35, // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	37, // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
 	18, // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
-	22, // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
-	23, // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	26, // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	29, // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
-	25, // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	41, // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	38, // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	39, // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	30, // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	24, // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
+	25, // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
+	28, // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	31, // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	27, // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
+	43, // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	40, // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	41, // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	32, // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
 	15, // 23: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
 	10, // 24: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
 	16, // 25: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
 	10, // 26: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	37, // 27: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	39, // 27: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
 	10, // 28: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	43, // 29: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	45, // 29: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
 	17, // 30: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
 	1,  // 31: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	21, // 32: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	44, // 33: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	34, // 34: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	19, // 35: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	20, // 36: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	2,  // 37: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,  // 38: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12, // 39: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	16, // 40: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	45, // 41: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	24, // 42: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	24, // 43: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10, // 44: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10, // 45: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	23, // 46: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,  // 47: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	27, // 48: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,  // 49: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,  // 50: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	28, // 51: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,  // 52: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	28, // 53: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	28, // 54: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,  // 55: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,  // 56: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	28, // 57: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	28, // 58: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	31, // 59: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,  // 60: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	27, // 61: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10, // 62: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,  // 63: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	32, // 64: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	33, // 65: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	33, // 66: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10, // 67: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10, // 68: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	10, // 69: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	36, // 70: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10, // 71: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10, // 72: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10, // 73: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	26, // 74: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10, // 75: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	40, // 76: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10, // 77: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10, // 78: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	17, // 79: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 80: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	42, // 81: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12, // 82: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	28, // 83: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	84, // [84:84] is the sub-list for method output_type
-	84, // [84:84] is the sub-list for method input_type
-	84, // [84:84] is the sub-list for extension type_name
-	84, // [84:84] is the sub-list for extension extendee
-	0,  // [0:84] is the sub-list for field type_name
+	23, // 32: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	46, // 33: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	36, // 34: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	21, // 35: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	19, // 36: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	20, // 37: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
+	23, // 38: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
+	47, // 39: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	22, // 40: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	2,  // 41: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,  // 42: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12, // 43: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	16, // 44: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	48, // 45: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	26, // 46: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	26, // 47: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10, // 48: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10, // 49: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	25, // 50: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,  // 51: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	29, // 52: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,  // 53: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,  // 54: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	30, // 55: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,  // 56: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	30, // 57: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	30, // 58: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,  // 59: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,  // 60: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	30, // 61: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	30, // 62: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	33, // 63: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,  // 64: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	29, // 65: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10, // 66: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,  // 67: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	34, // 68: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	35, // 69: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	35, // 70: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10, // 71: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10, // 72: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	10, // 73: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	38, // 74: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10, // 75: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10, // 76: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10, // 77: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	28, // 78: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10, // 79: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	42, // 80: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10, // 81: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10, // 82: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	17, // 83: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 84: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	44, // 85: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12, // 86: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	30, // 87: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	88, // [88:88] is the sub-list for method output_type
+	88, // [88:88] is the sub-list for method input_type
+	88, // [88:88] is the sub-list for extension type_name
+	88, // [88:88] is the sub-list for extension extendee
+	0,  // [0:88] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -3861,15 +4047,15 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Step_Repeat)(nil),
 		(*Step_Hop)(nil),
 	}
-	file_holdfast_plan_v1_plan_proto_msgTypes[21].OneofWrappers = []any{}
 	file_holdfast_plan_v1_plan_proto_msgTypes[23].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[25].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   40,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -37,7 +37,9 @@ const infoQuery = `SELECT concat(extract(epoch FROM pg_postmaster_start_time()),
 		'server_version', current_setting('server_version_num')::int,
 		'rounds_floats', current_setting('extra_float_digits')::int < 1, 'escapes_bytes', current_setting('bytea_output') = 'escape',
 		'collation', json_build_object('name', 'default', 'provider', coalesce(to_json(d) ->> 'datlocprovider', 'c'),
-			'collate', coalesce(locale, datcollate), 'ctype', coalesce(locale, datctype))) AS session
+			'collate', coalesce(locale, datcollate), 'ctype', coalesce(locale, datctype))) AS session,
+	(SELECT json_object_agg(name, current_setting(name)) FROM unnest('{TimeZone, DateStyle, IntervalStyle, search_path, default_text_search_config,
+		lc_monetary, lc_numeric, lc_time, extra_float_digits, bytea_output, timezone_abbreviations, xmlbinary, xmloption}'::text[]) name) AS settings
 FROM pg_database d, coalesce(to_json(d) ->> 'datlocale', to_json(d) ->> 'daticulocale') locale WHERE datname = current_database()`
 
 // Open connects with the properties of the connector `postgres`. The session has the settings of the database and the user, as in psql.
