@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
@@ -30,7 +31,13 @@ type comparison struct {
 func asView(query string) string { return "CREATE MATERIALIZED VIEW result AS " + query }
 
 func (d *database) compile(script string) (*plan.Script, error) {
-	return plan.Compile(d.t.Context(), plan.Request{Text: script, Database: d.properties, Catalog: d})
+	return plan.Compile(d.t.Context(), plan.Request{Text: script, Database: d.properties, Catalog: d, Observe: d.checkPass})
+}
+
+func (d *database) checkPass(pass string, before, after *logical.Node) {
+	if err := logical.CheckPass(pass, before, after); err != nil {
+		d.t.Error(err)
+	}
 }
 
 // compare starts a script, and compares the names and types of its columns.

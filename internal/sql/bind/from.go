@@ -166,7 +166,7 @@ func (b *binder) product(left, right *relation, outer [2]bool, offset int32) (*r
 	}
 	width := left.node.Width()
 	r := &relation{
-		node:   logical.Node{Op: logical.Join, Outer: outer, Lookup: right.lookup != nil, Offset: offset}.With(left.node, right.node),
+		node:   logical.Node{Op: logical.Join{Outer: outer, Lookup: right.lookup != nil}, Offset: offset}.With(left.node, right.node),
 		fields: slices.Concat(left.fields, shiftFields(right.fields, width)),
 		tables: left.tables,
 		keyed:  left.keyed,
@@ -229,7 +229,7 @@ func (b *binder) using(r *relation, split int, names []string, offset int32) err
 		if err := cmp.Or(within(leftErr, offset, "left table"), within(rightErr, offset, "right table")); err != nil {
 			return err
 		}
-		e, err := b.merge(left.value, right.value, r.node.Outer, offset)
+		e, err := b.merge(left.value, right.value, r.node.Outer(), offset)
 		if err != nil {
 			return err
 		}

@@ -123,7 +123,7 @@ func (s *selection) grouped() (*logical.Node, error) {
 			list[i] = logical.Rewrite(e, s.groupedColumn)
 		}
 	}
-	n := logical.Node{Op: logical.Aggregate, Keys: len(s.groups), Dependent: len(s.groups) - declared}
+	n := logical.Aggregate{Keys: len(s.groups), Dependent: len(s.groups) - declared}
 	inputs := slices.Clone(s.groups)
 	for _, a := range s.aggregates {
 		if a.argument != nil {
@@ -133,7 +133,7 @@ func (s *selection) grouped() (*logical.Node, error) {
 			n.Calls = append(n.Calls, a.call)
 		}
 	}
-	whole := n.With(s.from.node.Select(inputs))
+	whole := logical.New(n, s.from.node.Select(inputs))
 	if len(s.sets) <= 1 {
 		return s.padSet(whole, logical.Range(n.Keys)).Where(s.having...), nil
 	}

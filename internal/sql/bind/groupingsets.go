@@ -152,30 +152,29 @@ func (s *selection) unionOfSets(whole *logical.Node) (*logical.Node, error) {
 	}
 	in := sharedInput(whole.Inputs[0], len(s.sets))
 	return unionAll(logical.Map(s.sets, func(set groupingSet) *logical.Node {
-		return s.padSet(regroup(in, set, whole.Calls), set)
+		return s.padSet(regroup(in, set, whole.Op.(logical.Aggregate).Calls), set)
 	})...), nil
 }
 
 // sharedInput makes all readers see the same choice among ties, and use the same joins. Sessions stay apart, to merge with their aggregates.
 func sharedInput(in *logical.Node, readers int) *logical.Node {
-	in = logical.Node{Op: logical.Named, Uses: readers}.With(in)
-	has := func(op logical.Op) bool { return in.Any(func(n *logical.Node) bool { return n.Op == op }) }
-	if !has(logical.Join) || has(logical.Sessions) {
+	in = logical.New(logical.Named{Readers: readers}, in)
+	if !in.Any(logical.Is[logical.Join]) || in.Any(logical.Is[logical.Sessions]) {
 		return in
 	}
-	return logical.Node{Op: logical.Shared, Uses: readers, Needed: new([]int)}.With(in)
+	return logical.New(logical.Shared{Readers: readers, Needed: new([]int)}, in)
 }
 
 // regroup aggregates by the columns of one set.
 func regroup(in *logical.Node, set groupingSet, calls []*planv1.AggregateCall) *logical.Node {
-	n := logical.Node{Op: logical.Aggregate, Keys: len(set), Calls: logical.Map(calls, proto.CloneOf)}
+	n := logical.Aggregate{Keys: len(set), Calls: logical.Map(calls, proto.CloneOf)}
 	inputs := logical.Map(set, in.Column)
 	for _, c := range n.Calls {
 		if c.Column != nil {
 			*c.Column = uint32(logical.Intern(&inputs, in.Column(int(*c.Column))))
 		}
 	}
-	return n.With(in.Select(inputs))
+	return logical.New(n, in.Select(inputs))
 }
 
 // padSet adds a null for each group that a set lacks, and the results of grouping(), to the aggregation by that set.

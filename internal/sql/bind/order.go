@@ -137,9 +137,9 @@ func (s *selection) limit(q *query, byRank bool) error {
 		top.Limit = new(skip + count)
 	}
 	if byRank {
-		s.lastWindow.Limit = top.Limit
+		s.lastRank.Limit = top.Limit
 	}
-	q.node = logical.Node{Op: logical.Top, Top: top}.With(q.node)
+	q.node = logical.New(logical.Top{Top: top}, q.node)
 	return cmp.Or(q.unsortable, checkOwnOrder(top, q.sorted, "LIMIT or OFFSET", scalar.Offset(cmp.Or(s.stmt.LimitCount, s.stmt.LimitOffset))))
 }
 

@@ -49,7 +49,7 @@ func (q *query) named(aliases []string, offset int32) (*query, error) {
 	if len(aliases) > len(q.names) {
 		return nil, refusal.At(offset, badReference, "the query has %d columns available but %d columns specified", len(q.names), len(aliases))
 	}
-	node := logical.Node{Op: logical.Named}.With(q.visible())
+	node := logical.New(logical.Named{}, q.visible())
 	return &query{node: node, names: slices.Concat(aliases, q.names[len(aliases):]), sorted: q.sorted}, nil
 }
 
@@ -143,7 +143,8 @@ func (b *binder) values(env environment, lists []*ast.Node, target []*planv1.Col
 		}
 	}
 	s := scope{binder: b, env: env, from: &relation{}, clause: "VALUES"}
-	q := &query{node: &logical.Node{Op: logical.Values, Rows: make([][]*planv1.Expr, len(lists))}}
+	q := &query{}
+	rows := make([][]*planv1.Expr, len(lists))
 	for i := range width {
 		var column []*planv1.Expr
 		for _, list := range lists {
@@ -162,12 +163,11 @@ func (b *binder) values(env environment, lists []*ast.Node, target []*planv1.Col
 			return nil, err
 		}
 		for row, e := range column {
-			q.node.Rows[row] = append(q.node.Rows[row], e)
+			rows[row] = append(rows[row], e)
 		}
-		q.node.Types = append(q.node.Types, column[0].Type)
 		q.names = append(q.names, fmt.Sprint("column", i+1))
 	}
-	q.node = computedRows(q.node)
+	q.node = computedRows(rows)
 	q.outputs = q.node.Columns()
 	return q, checkWidth(width, locate(lists[0]))
 }

@@ -168,7 +168,8 @@ func (b *binder) spendOnTree(n *logical.Node, depth int) error {
 	if depth > 5*maxDepth { // a SELECT takes several nodes
 		return tooDeep(b.offset)
 	}
-	work := 4 + n.Width()/4 + logical.Size(maxWork, n.Exprs...)/2 + logical.Size(maxWork, slices.Concat(n.Rows...)...)/2
+	values, _ := n.Op.(logical.Values)
+	work := 4 + n.Width()/4 + logical.Size(maxWork, n.Exprs...)/2 + logical.Size(maxWork, slices.Concat(values.Rows...)...)/2
 	if err := b.spend(work); err != nil {
 		return err
 	}

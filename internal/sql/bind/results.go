@@ -103,7 +103,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	if err != nil {
 		return err
 	}
-	q.node.Uses++
+	q.node.AddReader()
 	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location})
 }
 

@@ -32,6 +32,8 @@ type Request struct {
 	Catalog catalog.Catalog
 	// Program is set for the query of a program.
 	Program *Program
+	// Observe lets tests watch the planner. It may be nil.
+	Observe logical.Observer
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.

@@ -29,8 +29,8 @@ type selection struct {
 	// The columns in windowCalls are positions in windowInputs.
 	windowCalls  []windowCall
 	windowInputs []*planv1.Expr
-	// lastWindow belongs to the last node that computes window functions.
-	lastWindow *planv1.Top
+	// lastRank is set if the last window has only a rank.
+	lastRank logical.Top
 	// mentions says where each column of FROM is first used outside an aggregate.
 	mentions map[int]mention
 }
@@ -183,7 +183,7 @@ func (s *selection) finish() (*query, error) {
 			return nil, err
 		}
 	case distinctOn != nil:
-		q.node = logical.Node{Op: logical.Top, Top: distinctOn}.With(q.node)
+		q.node = logical.New(logical.Top{Top: distinctOn}, q.node)
 	}
 	return q, s.limit(q, byRank)
 }

@@ -56,7 +56,7 @@ func (b *binder) align(name string, left, right *query, offset int32) ([]*logica
 }
 
 func unionAll(inputs ...*logical.Node) *logical.Node {
-	return logical.Node{Op: logical.Union, Types: inputs[0].Types}.With(inputs...)
+	return logical.UnionOf(inputs[0].Types, inputs...)
 }
 
 // group groups a node by its first columns.
@@ -66,7 +66,7 @@ func (b *binder) group(label string, in *logical.Node, keys int, calls []*planv1
 			return nil, err
 		}
 	}
-	return logical.Node{Op: logical.Aggregate, Keys: keys, Calls: calls, Label: label}.With(in), nil
+	return logical.New(logical.Aggregate{Keys: keys, Calls: calls, Label: label}, in), nil
 }
 
 // compareSides implements INTERSECT and EXCEPT by counting the copies of each row on both sides. The counts are the last two columns.
@@ -103,5 +103,5 @@ func (b *binder) compareSides(name string, all bool, sides []*logical.Node, offs
 	case "EXCEPT ALL":
 		copies = logical.Apply("-", left, copies)
 	}
-	return logical.Node{Op: logical.Repeat, Exprs: []*planv1.Expr{copies}}.With(counted), nil
+	return logical.Node{Op: logical.Repeat{}, Exprs: []*planv1.Expr{copies}}.With(counted), nil
 }

@@ -100,11 +100,11 @@ func refuseRowSubquery(e *ast.A_Expr) error {
 }
 
 // computedRows moves the rows of VALUES that have subqueries or parameters into projections.
-func computedRows(n *logical.Node) *logical.Node {
+func computedRows(rows [][]*planv1.Expr) *logical.Node {
 	isParameter := func(e *planv1.Expr) bool { return expr.ParameterOf(e) >= 0 }
-	constants := &logical.Node{Op: logical.Values, Types: n.Types}
+	var constants logical.Values
 	var parts []*logical.Node
-	for _, row := range n.Rows {
+	for _, row := range rows {
 		if slices.ContainsFunc(row, logical.HasSubquery) || logical.AnyPart(isParameter, row...) {
 			parts = append(parts, logical.Unit().Select(row))
 		} else {
@@ -112,7 +112,7 @@ func computedRows(n *logical.Node) *logical.Node {
 		}
 	}
 	if len(constants.Rows) > 0 {
-		parts = append(parts, constants)
+		parts = append(parts, &logical.Node{Op: constants, Types: logical.Map(rows[0], (*planv1.Expr).GetType)})
 	}
 	if len(parts) == 1 {
 		return parts[0]

@@ -157,13 +157,13 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 	}
 	for w := env.with; w != nil && v.Schemaname == ""; w = w.outer {
 		if w.name == v.Relname {
-			w.query.node.Uses++
+			w.query.node.AddReader()
 			return w.query.relation(tableName{name: w.name}), nil
 		}
 	}
 	name := b.qualify(v.Schemaname, v.Relname)
 	if q := b.views[name]; q != nil && env.server == nil {
-		q.node.Uses++
+		q.node.AddReader()
 		return q.relation(name), nil
 	}
 	t, err := b.findTable(env, v)
@@ -217,7 +217,7 @@ func (b *binder) scan(t *foreignTable, name tableName, offset int32) (*relation,
 		return nil, err
 	}
 	q := &query{names: namesOf(t.Columns)}
-	q.node = logical.Node{Op: logical.Scan, Table: from, Picks: logical.Range(len(t.Columns)), Offset: offset}.With()
+	q.node = logical.Node{Op: logical.Scan{Table: from, Picks: logical.Range(len(t.Columns))}, Offset: offset}.With()
 	r := q.relation(name)
 	if from.Computed == nil {
 		from.Computed = map[int]*planv1.Expr{}

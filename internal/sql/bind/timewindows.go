@@ -211,7 +211,7 @@ func (s scope) hop(at *planv1.Expr, slide, shift int64, sizeArgument *ast.Node) 
 	}
 	in := s.from.node.Where(logical.Apply("isfinite", at))
 	g := s.gridOf(at, slide, shift)
-	n := logical.Node{Op: logical.Hop, Span: slide, Count: count}.With(in.Select(append(in.Columns(), g.start)))
+	n := logical.New(logical.Hop{Slide: slide, Count: count}, in.Select(append(in.Columns(), g.start)))
 	start := n.Column(in.Width())
 	if size%slide != 0 {
 		n = n.Where(logical.Apply("<", g.at, logical.Apply("+", start, expr.Elapsed(size))))
@@ -231,9 +231,9 @@ func (s scope) sessions(at *planv1.Expr, gap int64, keys []*ast.Node) (*logical.
 		}
 		logical.Intern(&inputs, e)
 	}
-	n := &logical.Node{Op: logical.Sessions, Keys: len(inputs), Span: gap}
+	op := logical.Sessions{Keys: len(inputs), Gap: gap}
 	inputs = append(inputs, at)
 	places := logical.Map(s.from.node.Columns(), func(e *planv1.Expr) int { return logical.Intern(&inputs, e) })
-	n = n.With(s.from.node.Where(logical.Apply("isfinite", at)).Select(inputs))
+	n := logical.New(op, s.from.node.Where(logical.Apply("isfinite", at)).Select(inputs))
 	return n.Select(logical.Map(append(places, len(inputs), len(inputs)+1), n.Column)), nil
 }

@@ -172,23 +172,26 @@ func (s *selection) ranking(calls []int) planv1.Ranking {
 	return logical.Rankings[s.windowCalls[calls[0]].call.Function]
 }
 
+// windowOperation returns the operation for the calls of one window.
+func (s *selection) windowOperation(calls []int) logical.Partitioned {
+	w := s.windowCalls[calls[0]].top
+	if ranking := s.ranking(calls); ranking != 0 {
+		return logical.Top{Top: &planv1.Top{Partition: w.Partition, Order: w.Order, Ranking: ranking, EmitsRank: true}}
+	}
+	return logical.Window{Partition: w.Partition, Order: w.Order, Calls: logical.Map(calls, func(i int) *planv1.WindowCall { return s.windowCalls[i].call })}
+}
+
 // windowed applies the window functions, and computes the targets.
 func (s *selection) windowed(in *logical.Node) *logical.Node {
 	results := map[int]int{}
 	for _, calls := range s.byWindow() {
-		n := logical.Node{Op: logical.Top, Top: s.windowCalls[calls[0]].top}
-		n.Top.Ranking = s.ranking(calls)
-		n.Top.EmitsRank = n.Top.Ranking != 0
-		if !n.Top.EmitsRank {
-			n.Windows = logical.Map(calls, func(i int) *planv1.WindowCall { return s.windowCalls[i].call })
-		}
 		columns := in.Columns()
-		n.RenumberTop(func(i int) int { return logical.Intern(&columns, s.windowInputs[i]) })
+		op := s.windowOperation(calls).Renumbered(func(i int) int { return logical.Intern(&columns, s.windowInputs[i]) })
 		for place, i := range calls {
 			results[firstWindowColumn+i] = len(columns) + place
 		}
-		in = n.With(in.Select(columns))
-		s.lastWindow = n.Top
+		in = logical.New(op, in.Select(columns))
+		s.lastRank, _ = op.(logical.Top)
 	}
 	return in.Select(logical.Renumber(s.targets, func(i int) int {
 		if i < firstWindowColumn {

@@ -10,74 +10,36 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// Op is the kind of a Node.
-type Op int
-
-const (
-	// Scan emits the columns Picks of Table.
-	Scan Op = iota
-	// Values emits Rows.
-	Values
-	// Filter keeps the rows for which all Exprs are true. It evaluates them in order.
-	Filter
-	// Project computes Exprs.
-	Project
-	// Repeat emits each row Exprs[0] times.
-	Repeat
-	// Join emits the pairs of rows for which all Exprs are true.
-	Join
-	// Aggregate groups by the first Keys columns, and emits those and the results of Calls.
-	Aggregate
-	// Top ranks rows, and keeps the first ones. If it has Windows, it keeps all rows, and appends the results of those calls.
-	Top
-	// Union emits the rows of all inputs.
-	Union
-	// Lateral joins each row with the rows of the subquery Exprs[0], on the other Exprs.
-	Lateral
-	// Shared emits its input. Its readers get the same operators, and so the same choice among ties and equal values.
-	Shared
-	// Named is a query with a name, which Uses other queries read.
-	Named
-	// Hop emits each row Count times, and moves the last column back by Span for each further copy.
-	Hop
-	// Sessions appends the start and the end of each row's session. The input begins with the Keys and the time, and Span is the gap.
-	// If Grouped is set, a session has one row, with the Keys and the results of Calls.
-	Sessions
-	// Clock is a Filter whose Exprs compare columns with now().
-	Clock
-)
-
-// Node is an operation with its inputs. Each Op uses only some of the fields.
+// Node is an operation with its inputs.
 type Node struct {
 	Op     Op
 	Inputs []*Node
 	// Types has the type of each column that the node emits.
 	Types []*planv1.Type
+	// Exprs refer to the columns of all inputs. The operation gives them their meaning. Only they may have subqueries, parameters and now().
 	Exprs []*planv1.Expr
-
-	Table *Table
-	Picks []int
-	Rows  [][]*planv1.Expr
-	// Needed collects the columns that the readers of a shared node need.
-	Needed *[]int
-	// Outer says for each side of a join whether its rows are also emitted without a partner.
-	Outer [2]bool
-	// Lookup is set for a join whose right side is lookup(t).
-	Lookup bool
-	// The last Dependent of the Keys are determined by the others.
-	Keys, Dependent int
-	Calls           []*planv1.AggregateCall
-	Top             *planv1.Top
-	Windows         []*planv1.WindowCall
-	Uses            int
-
-	// Span is in microseconds.
-	Span, Count int64
-	Grouped     bool
-
-	// Label names the construct that an aggregate implements, and Offset is a position for refusals.
-	Label  string
+	// Offset is a position for refusals.
 	Offset int32
+}
+
+// New returns a node without expressions.
+func New(op Op, inputs ...*Node) *Node { return Node{Op: op}.With(inputs...) }
+
+// UnionOf returns the union of some nodes with the given types.
+func UnionOf(types []*planv1.Type, inputs ...*Node) *Node {
+	return &Node{Op: Union{}, Types: types, Inputs: inputs}
+}
+
+// Outer returns the field of that name of a Join node.
+func (n *Node) Outer() [2]bool { return n.Op.(Join).Outer }
+
+// AddReader counts one more reader of a Named or Shared node.
+func (n *Node) AddReader() {
+	if op, ok := n.Op.(Shared); ok {
+		n.Op = Shared{Readers: op.Readers + 1, Needed: op.Needed}
+		return
+	}
+	n.Op = Named{Readers: n.Op.(Named).Readers + 1}
 }
 
 // Width returns the number of columns.
@@ -92,24 +54,25 @@ func (n *Node) Columns() []*planv1.Expr { return Map(Range(n.Width()), n.Column)
 // With returns a copy of n that has other inputs. It derives the types that follow from the inputs and from n's other fields.
 func (n Node) With(inputs ...*Node) *Node {
 	n.Inputs = inputs
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case Scan:
-		n.Types = Map(n.Picks, func(i int) *planv1.Type { return n.Table.Columns[i].Type })
-	case Filter, Repeat, Shared, Named:
-		n.Types = inputs[0].Types
-	case Hop, Clock:
+		n.Types = Map(op.Picks, func(i int) *planv1.Type { return op.Table.Columns[i].Type })
+	case Filter, Repeat, Shared, Named, Hop, Clock:
 		n.Types = inputs[0].Types
 	case Sessions:
-		n.Types = n.sessionTypes()
+		n.Types = op.types(inputs[0].Types)
 	case Project:
 		n.Types = Map(n.Exprs, (*planv1.Expr).GetType)
 	case Join:
 		n.Types = slices.Concat(inputs[0].Types, inputs[1].Types)
 	case Aggregate:
-		n.Types = slices.Concat(inputs[0].Types[:n.Keys], Map(n.Calls, (*planv1.AggregateCall).GetType))
+		n.Types = slices.Concat(inputs[0].Types[:op.Keys], Map(op.Calls, (*planv1.AggregateCall).GetType))
+	case Values, Union, Lateral: // their types are given
+	case Window:
+		n.Types = slices.Concat(inputs[0].Types, Map(op.Calls, (*planv1.WindowCall).GetType))
 	case Top:
-		n.Types = slices.Concat(inputs[0].Types, Map(n.Windows, (*planv1.WindowCall).GetType))
-		if n.Top.EmitsRank {
+		n.Types = inputs[0].Types
+		if op.EmitsRank {
 			n.Types = append(slices.Clip(n.Types), value.TypeOf(planv1.Kind_KIND_INT8))
 		}
 	}
@@ -121,7 +84,7 @@ func (n *Node) Select(all []*planv1.Expr) *Node {
 	if len(all) == n.Width() && slices.EqualFunc(all, n.Columns(), Equal) {
 		return n
 	}
-	return Node{Op: Project, Exprs: all}.With(n)
+	return Node{Op: Project{}, Exprs: all}.With(n)
 }
 
 // Where returns a filter of n, or n itself if there are no conditions.
@@ -129,12 +92,25 @@ func (n *Node) Where(conditions ...*planv1.Expr) *Node {
 	if len(conditions) == 0 {
 		return n
 	}
-	return Node{Op: Filter, Exprs: conditions}.With(n)
+	return Node{Op: Filter{}, Exprs: conditions}.With(n)
 }
 
 // Any reports whether f is true for n or for a node below n. It visits a node once for each path to the node.
 func (n *Node) Any(f func(*Node) bool) bool {
 	return f(n) || slices.ContainsFunc(n.Inputs, func(in *Node) bool { return in.Any(f) })
+}
+
+// Reads reports whether f is true for a table that n reads.
+func (n *Node) Reads(f func(*Table) bool) bool {
+	return n.Any(func(below *Node) bool {
+		scan, ok := below.Op.(Scan)
+		return ok && f(scan.Table)
+	})
+}
+
+// Transform replaces each node with the result of f, from the leaves upwards. It gives f a copy, which f may change.
+func (n *Node) Transform(f func(*Node) *Node) *Node {
+	return f(n.With(Map(n.Inputs, func(in *Node) *Node { return in.Transform(f) })...))
 }
 
 // Range returns the numbers from 0 to n-1.

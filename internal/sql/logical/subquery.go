@@ -76,7 +76,7 @@ func (b Bindings) Fill(all ...*planv1.Expr) []*planv1.Expr {
 func (s *Subqueries) Lateral(join *Node, b Bindings) *Node {
 	id := s.Add(&Subquery{Use: AllRows, Query: join.Inputs[1], Parameters: b.Parameters, Offset: join.Offset})
 	all := append([]*planv1.Expr{expr.Subquery(id, True().Type, b.Arguments)}, join.Exprs...)
-	return Node{Op: Lateral, Types: join.Types, Exprs: all, Outer: join.Outer, Offset: join.Offset}.With(join.Inputs[0])
+	return Node{Op: Lateral{Outer: join.Outer()[0]}, Types: join.Types, Exprs: all, Offset: join.Offset}.With(join.Inputs[0])
 }
 
 // AnyPart reports whether f is true for one of the expressions, or for a part of one.
@@ -91,4 +91,4 @@ func HasSubquery(e *planv1.Expr) bool {
 }
 
 // Unit returns a node with one row and no columns.
-func Unit() *Node { return &Node{Op: Values, Rows: [][]*planv1.Expr{nil}} }
+func Unit() *Node { return &Node{Op: Values{Rows: [][]*planv1.Expr{nil}}} }

@@ -17,14 +17,13 @@ type EventTime struct {
 
 // HasEventTime reports whether n reads a table with event time.
 func (n *Node) HasEventTime() bool {
-	return n.Any(func(below *Node) bool { return below.Op == Scan && below.Table.EventTime != nil })
+	return n.Reads(func(t *Table) bool { return t.EventTime != nil })
 }
 
-func (n *Node) sessionTypes() []*planv1.Type {
-	types := n.Inputs[0].Types
-	at := value.TypeOf(types[n.Keys].Kind)
-	if n.Grouped {
-		types = slices.Concat(types[:n.Keys], Map(n.Calls, (*planv1.AggregateCall).GetType))
+func (s Sessions) types(types []*planv1.Type) []*planv1.Type {
+	at := value.TypeOf(types[s.Keys].Kind)
+	if s.Grouped {
+		types = slices.Concat(types[:s.Keys], Map(s.Calls, (*planv1.AggregateCall).GetType))
 	}
 	return append(slices.Clip(types), at, at)
 }

@@ -87,9 +87,13 @@ CREATE FOREIGN TABLE clicks (customer bigint OPTIONS (field 'user.id'), url text
 CREATE FOREIGN TABLE urls (url text) SERVER bus OPTIONS (topic 'urls');
 `
 
-func compile(t *testing.T, script string) (*plan.Script, error) {
+func request(t *testing.T, script string) plan.Request {
 	login := map[string]string{"url": "postgres://app@db/shop"}
-	return plan.Compile(t.Context(), plan.Request{Text: declarations + script, Database: login, Directory: "/data", Catalog: newShop()})
+	return plan.Request{Text: declarations + script, Database: login, Directory: "/data", Catalog: newShop(), Observe: checked(t)}
+}
+
+func compile(t *testing.T, script string) (*plan.Script, error) {
+	return plan.Compile(t.Context(), request(t, script))
 }
 
 func mustCompile(t *testing.T, script string) *plan.Script {

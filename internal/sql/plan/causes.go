@@ -13,28 +13,32 @@ func causeOfChanges(n *logical.Node, inputs []stream) string {
 			return in.cause
 		}
 	}
-	switch {
-	case n.Op == logical.Scan:
-		return fmt.Sprintf("the table %q, whose rows can be updated or deleted", n.Table.Name)
-	case n.Op == logical.Clock:
+	switch op := n.Op.(type) {
+	case logical.Scan:
+		return fmt.Sprintf("the table %q, whose rows can be updated or deleted", op.Table.Name)
+	case logical.Clock:
 		return "a condition on now()"
-	case n.Op == logical.Join:
+	case logical.Join:
 		return "an outer join or a subquery without a bound on the event times of both sides"
-	case n.Op == logical.Sessions:
+	case logical.Sessions:
 		return "a session that does not follow event time"
-	case len(n.Windows) > 0:
+	case logical.Window:
 		return "a window function that looks ahead without a bound, or is not in ascending event time"
-	case n.Op == logical.Top:
+	case logical.Top:
 		return "a latest row or a top N, which a later row can replace"
+	case logical.Aggregate:
+		return "a grouping without a window of event time"
+	case logical.Values, logical.Filter, logical.Project, logical.Repeat, logical.Union, logical.Lateral, logical.Shared, logical.Named,
+		logical.Hop: // they retract only what their inputs do
 	}
-	return "a grouping without a window of event time"
+	return ""
 }
 
 // changesHint returns the hint for a query whose target cannot take its changes. It ends with `timeAdvice` if event time might help.
 func changesHint(o *logical.Output, f *facts, advice, timeAdvice string) string {
 	hint := "the cause is " + f.cause + "; " + advice
-	hasAppendingSource := o.Query.Any(func(n *logical.Node) bool { return n.Op == logical.Scan && !n.Table.Changes })
-	usesClock := o.Query.Any(func(n *logical.Node) bool { return n.Op == logical.Clock })
+	hasAppendingSource := o.Query.Reads(func(t *logical.Table) bool { return !t.Changes })
+	usesClock := o.Query.Any(logical.Is[logical.Clock])
 	if o.Query.HasEventTime() || usesClock || !hasAppendingSource {
 		return hint
 	}

@@ -11,48 +11,29 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// timeRewriter is the last pass over a query. It gives the conditions on now() their own nodes, and merges groupings into sessions.
-type timeRewriter struct {
-	// now is the constant that now() is in a job that ends, and otherwise nil.
-	now    *planv1.Expr
-	offset int32
-	err    error
-}
-
-// rewriteTime runs the last pass. `offset` is the position of a now().
-func rewriteTime(outputs []*logical.Output, offset int32) error {
-	r := timeRewriter{offset: offset}
-	if every(outputs, func(o *logical.Output) bool { return ends(o.Query) }) {
-		r.now = expr.Constant(value.Int(time.Now().UnixMicro()+value.UnixEpoch), expr.Now().Type)
+// fixedNow returns the constant that now() is in a job that ends, and otherwise nil.
+func fixedNow(outputs []*logical.Output) *planv1.Expr {
+	if !every(outputs, func(o *logical.Output) bool { return ends(o.Query) }) {
+		return nil
 	}
-	for _, o := range outputs {
-		o.Query = r.rewrite(o.Query)
-	}
-	return r.err
+	return expr.Constant(value.Int(time.Now().UnixMicro()+value.UnixEpoch), expr.Now().Type)
 }
 
 func ends(n *logical.Node) bool {
-	return !n.Any(func(below *logical.Node) bool { return below.Op == logical.Scan && !below.Table.Endpoint.Bounded })
+	return !n.Reads(func(t *logical.Table) bool { return !t.Endpoint.Bounded })
 }
 
-func (r *timeRewriter) rewrite(n *logical.Node) *logical.Node {
-	n = n.With(logical.Map(n.Inputs, r.rewrite)...)
+// placeClock removes now() from the expressions of a node.
+func (r *rewriter) placeClock(n *logical.Node) *logical.Node {
 	switch {
-	case n.Op == logical.Aggregate:
-		if merged := groupSessions(n); merged != n {
-			return merged
-		}
-		return keepSessionEnd(n)
-	case n.Op == logical.Top:
-		return keepSessionEnd(unlimitedAsWindow(n))
 	case !slices.ContainsFunc(n.Exprs, expr.HasNow):
-	case r.now != nil:
-		n.Exprs = logical.Map(n.Exprs, func(e *planv1.Expr) *planv1.Expr { return logical.ReplaceNow(e, r.now) })
+	case r.now() != nil:
+		n.Exprs = logical.Map(n.Exprs, func(e *planv1.Expr) *planv1.Expr { return logical.ReplaceNow(e, r.now()) })
 	case ends(n):
-		r.err = refusal.Unsupported(r.offset, "comparing the clock with an input that ends, in a job that does not end",
+		r.err = refusal.Unsupported(r.script.NowOffset, "comparing the clock with an input that ends, in a job that does not end",
 			`move those rows into a table, or watch their files with "source.monitor-interval"`)
-	case n.Op != logical.Filter && !isInner(n) || !every(n.Exprs, logical.OnlyComparesNow):
-		r.err = refusal.Unsupported(r.offset, "the clock in this condition of an outer join or a subquery",
+	case !logical.Is[logical.Filter](n) && !isInner(n) || !every(n.Exprs, logical.OnlyComparesNow):
+		r.err = refusal.Unsupported(r.script.NowOffset, "the clock in this condition of an outer join or a subquery",
 			"compare now() with the columns of one table, in the WHERE of a derived table")
 	default:
 		return withClock(n)
@@ -68,24 +49,23 @@ func withClock(n *logical.Node) *logical.Node {
 		switch {
 		case expr.HasNow(e):
 			timed = append(timed, e)
-		case len(timed) > 0 && expr.MayFail(e) && n.Op == logical.Filter:
+		case len(timed) > 0 && expr.MayFail(e) && logical.Is[logical.Filter](n):
 			after = append(after, e)
 		default:
 			before = append(before, e)
 		}
 	}
 	n.Exprs = before
-	return logical.Node{Op: logical.Clock, Exprs: timed}.With(n).Where(after...)
+	return logical.Node{Op: logical.Clock{}, Exprs: timed}.With(n).Where(after...)
 }
 
 // stopsClock reports whether conditions on now() stay above a node. Below it they would make rows change that it needs to append or to
 // expire, or they would get an input that ends.
 func stopsClock(n *logical.Node) bool {
-	switch n.Op {
-	case logical.Filter, logical.Project, logical.Named:
+	if logical.Is[logical.Filter](n) || logical.Is[logical.Project](n) || logical.Is[logical.Named](n) {
 		return false
 	}
-	return n.Lookup || n.HasEventTime() && n.Op != logical.Join || n.Any(func(below *logical.Node) bool { return len(below.Inputs) == 0 && ends(below) })
+	return isLookup(n) || n.HasEventTime() && !logical.Is[logical.Join](n) || n.Any(func(below *logical.Node) bool { return len(below.Inputs) == 0 && ends(below) })
 }
 
 func (f *facts) ofClock(n *logical.Node, in *facts) {

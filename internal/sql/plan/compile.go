@@ -1,8 +1,7 @@
 // Package plan turns a script into the stored plan of a job, and explains such plans.
 //
-// It rewrites each bound query in three passes: lift.go moves expressions that may fail up, filters.go and joins.go move conditions
-// down, and prune.go removes unused columns. Then operators.go emits the operators, and shares equal ones. There are no statistics, so
-// the same script and catalog always give the same plan. Before those passes, unnest.go replaces subqueries with joins.
+// It rewrites each bound query with the passes of passes.go. Then operators.go emits the operators, and shares equal ones. There are no
+// statistics, so the same script and catalog always give the same plan.
 package plan
 
 import (
@@ -56,25 +55,26 @@ func Compile(ctx context.Context, r Request) (_ *Script, err error) {
 	if len(bound.Outputs) == 0 {
 		return s, nil
 	}
-	rewrite := rewriter{budget: maxCopied}
-	if err := rewrite.unnest(bound.Outputs, &bound.Subqueries); err != nil {
+	if err := s.planOutputs(bound, r.Observe); err != nil {
 		return nil, err
 	}
-	for _, o := range bound.Outputs {
-		o.Query = narrowQuery(rewrite.push(rewrite.lift(o.Query), nil))
-	}
-	if err := rewriteTime(bound.Outputs, bound.NowOffset); err != nil {
-		return nil, err
+	return s, nil
+}
+
+// planOutputs sets the plan for the outputs of a bound script, and adds its warnings. It replaces the query of each output.
+func (s *Script) planOutputs(bound *bind.Script, observe logical.Observer) (err error) {
+	if err := rewrite(bound, observe); err != nil {
+		return err
 	}
 	if s.Plan, err = build(bound.Outputs); err != nil {
-		return nil, err
+		return err
 	}
 	if err := s.checkOrder(bound.Outputs); err != nil {
-		return nil, err
+		return err
 	}
 	s.Plan.Session = bound.Session
 	if err := checkExpressions(s.Plan); err != nil {
-		return nil, err
+		return err
 	}
 	s.Bounded = true
 	operators := describe(s.Plan)
@@ -86,7 +86,7 @@ func Compile(ctx context.Context, r Request) (_ *Script, err error) {
 			s.Warnings = append(s.Warnings, op.locate(warning))
 		}
 	}
-	return s, nil
+	return nil
 }
 
 // checkExpressions compiles the expressions of a plan. A rewrite may have turned an argument into a constant that its function refuses.
@@ -117,32 +117,6 @@ func checkExpressions(p *planv1.Plan) error {
 		}
 	}
 	return nil
-}
-
-const (
-	// maxCopied limits the parts of expressions that all rewrites of a script copy.
-	maxCopied = 1_000_000
-	// maxGrown is the size up to which a substitution may repeat expressions.
-	maxGrown = 2000
-)
-
-// rewriter rewrites the queries of a script. It skips rewrites that would make them too large.
-type rewriter struct {
-	budget int
-	// shared has the result of lift for each shared node.
-	shared map[*logical.Node]*logical.Node
-}
-
-// substitute is logical.Substitute. It reports false if the result is too large to use.
-func (r *rewriter) substitute(all, definitions []*planv1.Expr) ([]*planv1.Expr, bool) {
-	if r.budget < 0 {
-		return nil, false
-	}
-	limit := max(maxGrown, logical.Size(maxCopied, all...)+logical.Size(maxCopied, definitions...))
-	result := logical.Substitute(all, definitions)
-	size := logical.Size(limit, result...)
-	r.budget -= size
-	return result, size <= limit
 }
 
 // Definitions returns the statements of a script that [ForDatabase] needs.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -17,26 +18,36 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-var update = flag.Bool("update", false, "write the current plans to testdata/plans.txt")
+var update = flag.Bool("update", false, "write the current plans and trees to testdata")
 
-func TestCompile_Plans(t *testing.T) {
+// golden compares the result of f for each case of a file with the text after the case.
+func golden(t *testing.T, name string, f func(string) string) {
 	const rule = "\n----\n"
 	var all []string
-	for _, text := range cases(t, "plans.txt", "\n\n") {
+	for _, text := range cases(t, name, "\n\n") {
 		script, want, _ := strings.Cut(text, rule)
-		p := mustCompile(t, script).Plan
-		got := plan.Explain(p) + connectors(p)
+		got := f(script)
 		if got != want+"\n" && !*update {
-			t.Errorf("%s\nhas the plan\n%s\nwant\n%s", script, got, want)
-		}
-		if !proto.Equal(p, mustCompile(t, script).Plan) {
-			t.Errorf("%s\nhas another plan the second time", script)
+			t.Errorf("%s\ngives\n%s\nwant\n%s", script, got, want)
 		}
 		all = append(all, script+rule+got)
 	}
 	if *update {
-		require.NoError(t, os.WriteFile("testdata/plans.txt", []byte(strings.Join(all, "\n")), 0o644))
+		require.NoError(t, os.WriteFile(filepath.Join("testdata", name), []byte(strings.Join(all, "\n")), 0o644))
 	}
+}
+
+func TestCompile_Plans(t *testing.T) {
+	golden(t, "plans.txt", func(script string) string {
+		if !strings.HasPrefix(script, "/* ") {
+			t.Errorf("%s\nmust begin with a /* comment */ that says what its plan protects", script)
+		}
+		p := mustCompile(t, script).Plan
+		if !proto.Equal(p, mustCompile(t, script).Plan) {
+			t.Errorf("%s\nhas another plan the second time", script)
+		}
+		return plan.Explain(p) + connectors(p)
+	})
 }
 
 // connectors shows the connectors that have more than a URL.

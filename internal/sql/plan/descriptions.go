@@ -140,7 +140,7 @@ func orderBy(keys []*planv1.SortKey, columns []string) string {
 
 func (d *described) top(t *planv1.Top, in side) {
 	function := strings.ToLower(strings.TrimPrefix(t.Ranking.String(), "RANKING_"))
-	d.key = list(pick(in.columns, sortColumns(t.Partition)))
+	d.key = list(pick(in.columns, logical.SortColumns(t.Partition)))
 	d.summary = function + "() OVER (" + strings.TrimSpace(clause("PARTITION BY ", d.key)+orderBy(t.Order, in.columns)) + ")"
 	if t.Limit != nil {
 		d.summary += fmt.Sprint(" <= ", *t.Limit)

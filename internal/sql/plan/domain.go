@@ -108,12 +108,12 @@ func identical(left, right []*planv1.Expr) (conditions []*planv1.Expr) {
 
 // outerValues returns the distinct values that some expressions have for the outer rows.
 func (c *correlation) outerValues(values ...*planv1.Expr) *logical.Node {
-	c.outer.Uses++
+	c.outer.AddReader()
 	in := c.counted(c.outer.Where(c.guard...).Select(values))
 	if earlyFacts(in).isUnique(logical.Range(len(values))) {
 		return in
 	}
-	return logical.Node{Op: logical.Aggregate, Keys: len(values), Label: "outer values"}.With(in)
+	return logical.New(logical.Aggregate{Keys: len(values), Label: "outer values"}, in)
 }
 
 // withDomain joins p with the domain, whose columns then replace the parameters. The result has no conditions and no default.

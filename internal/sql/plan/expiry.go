@@ -19,10 +19,10 @@ type timing struct {
 // deriveTime follows event time through a node. If `final` is set, the reader of the node's rows can only append.
 func (f *facts) deriveTime(n *logical.Node, inputs []stream, final bool) {
 	f.times = unknownMoments(n.Types)
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case logical.Scan:
-		if t := n.Table.EventTime; t != nil && slices.Contains(n.Picks, t.Column) {
-			m := &f.times[slices.Index(n.Picks, t.Column)]
+		if t := op.Table.EventTime; t != nil && slices.Contains(op.Picks, t.Column) {
+			m := &f.times[slices.Index(op.Picks, t.Column)]
 			m.floor = m.path
 		}
 	case logical.Filter:
@@ -37,15 +37,18 @@ func (f *facts) deriveTime(n *logical.Node, inputs []stream, final bool) {
 			f.times = f.times.union(in.times, n.Types)
 		}
 	case logical.Hop:
-		f.ofHop(n, inputs[0].facts)
+		f.ofHop(n, op, inputs[0].facts)
 	case logical.Sessions:
-		f.ofSessions(n, inputs[0].facts, final)
+		f.ofSessions(n, op, inputs[0].facts, final)
 	case logical.Clock:
 		f.ofClock(n, inputs[0].facts)
 	case logical.Aggregate:
-		f.timeAggregate(n, inputs[0].times, final)
+		f.timeAggregate(n, op, inputs[0].times, final)
 	case logical.Top:
-		f.timeTop(n, inputs[0].facts, final)
+		f.timeTop(n, op, inputs[0].facts, final)
+	case logical.Window:
+		f.timeWindow(n, op, inputs[0].facts, final)
+	case logical.Values, logical.Lateral, logical.Shared, logical.Named:
 	case logical.Join:
 		f.timeJoin(n, inputs[0].facts, inputs[1].facts, final)
 	}
@@ -64,26 +67,21 @@ func (f *facts) expireBy(in *logical.Node, times moments, columns []int, final b
 	return times.withoutFloors().assume(at, floor)
 }
 
-func (f *facts) timeAggregate(n *logical.Node, in moments, final bool) {
-	open := f.expireBy(n.Inputs[0], in, logical.Range(n.Keys), final)
+func (f *facts) timeAggregate(n *logical.Node, op logical.Aggregate, in moments, final bool) {
+	open := f.expireBy(n.Inputs[0], in, logical.Range(op.Keys), final)
 	if open == nil {
 		return
 	}
-	copy(f.times, open[:n.Keys])
-	for i, c := range n.Calls {
+	copy(f.times, open[:op.Keys])
+	for i, c := range op.Calls {
 		if _, isExtreme := expr.Extreme(c); isExtreme {
-			f.times[n.Keys+i].floor = open[c.GetColumn()].floor
+			f.times[op.Keys+i].floor = open[c.GetColumn()].floor
 		}
 	}
 }
 
-func (f *facts) timeTop(n *logical.Node, in *facts, final bool) {
-	if len(n.Windows) > 0 {
-		f.timeWindow(n, in, final)
-		return
-	}
-	top := n.Top
-	keys := sortColumns(top.Partition)
+func (f *facts) timeTop(n *logical.Node, top logical.Top, in *facts, final bool) {
+	keys := top.Keys()
 	if open := f.expireBy(n.Inputs[0], in.times, keys, final); open != nil {
 		copy(f.times, open)
 		return
@@ -93,7 +91,7 @@ func (f *facts) timeTop(n *logical.Node, in *facts, final bool) {
 		return
 	}
 	// In the order of time, a row changes only the ranks of later rows.
-	copy(f.times, f.expireBy(n.Inputs[0], in.times, sortColumns(order[:1]), final))
+	copy(f.times, f.expireBy(n.Inputs[0], in.times, logical.SortColumns(order[:1]), final))
 	f.deduplicates = f.expiry.GetFinal() && in.appends && top.Ranking == planv1.Ranking_RANKING_ROW_NUMBER && top.GetLimit() == 1 && top.Offset == 0
 	if !f.deduplicates {
 		f.expiry = nil
@@ -101,7 +99,7 @@ func (f *facts) timeTop(n *logical.Node, in *facts, final bool) {
 }
 
 func (f *facts) timeJoin(n *logical.Node, left, right *facts, final bool) {
-	if n.Lookup {
+	if isLookup(n) {
 		copy(f.times, left.times)
 		return
 	}
@@ -117,7 +115,7 @@ func (f *facts) timeJoin(n *logical.Node, left, right *facts, final bool) {
 	for side, h := range horizons {
 		if h != nil {
 			f.expiry.Horizons = append(f.expiry.Horizons, h)
-		} else if n.Outer[side] {
+		} else if n.Outer()[side] {
 			f.expiry.Final = false
 		}
 	}
@@ -125,10 +123,10 @@ func (f *facts) timeJoin(n *logical.Node, left, right *facts, final bool) {
 	f.times = slices.Concat(sides[0], sides[1].withoutFloors()).given(n.Exprs)
 	f.times.lowerTo(slices.Concat(sides[0].withoutFloors(), sides[1]).given(n.Exprs))
 	for side, own := range [2]moments{f.times[:len(sides[0])], f.times[len(sides[0]):]} {
-		if n.Outer[side] {
+		if n.Outer()[side] {
 			own.lowerTo(sides[side])
 		}
-		if n.Outer[side] && f.expiry.Final {
+		if n.Outer()[side] && f.expiry.Final {
 			own.lowerTo(sides[side].withoutFloors().assume(horizons[side].Time, horizons[side].Floor))
 		}
 	}
@@ -170,7 +168,7 @@ func onlyAppends(o *logical.Output) bool {
 
 // emitInput emits an input of a node. A lookup needs final rows on its left, and the current ones on its right.
 func (b *builder) emitInput(n *logical.Node, side int) (stream, error) {
-	if n.Lookup {
+	if isLookup(n) {
 		defer func(final bool) { b.final = final }(b.final)
 		b.final = side == 0
 	}

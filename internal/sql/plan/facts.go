@@ -31,7 +31,7 @@ type facts struct {
 type columnFacts struct {
 	notNull bool
 	// keyOf is the scan of a table in PostgreSQL to whose key the column belongs, or nil.
-	keyOf *logical.Node
+	keyOf *logical.Scan
 }
 
 // isUnique reports whether some columns include a key.
@@ -55,14 +55,14 @@ func derive(n *logical.Node, inputs []*facts) *facts {
 		retractsEarlier: !every(inputs, func(in *facts) bool { return in.appends && !in.retractsEarlier }),
 		ends:            every(inputs, func(in *facts) bool { return in.ends }),
 	}
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case logical.Scan:
-		f.ofScan(n)
+		f.ofScan(n, op)
 	case logical.Values:
 		for i := range f.columns {
-			f.columns[i].notNull = every(n.Rows, func(row []*planv1.Expr) bool { return expr.NotNull(row[i], nil) })
+			f.columns[i].notNull = every(op.Rows, func(row []*planv1.Expr) bool { return expr.NotNull(row[i], nil) })
 		}
-		if len(n.Rows) == 1 {
+		if len(op.Rows) == 1 {
 			f.addKey()
 		}
 	case logical.Union:
@@ -81,9 +81,17 @@ func derive(n *logical.Node, inputs []*facts) *facts {
 	case logical.Join:
 		f.ofJoin(n, inputs[0], inputs[1])
 	case logical.Aggregate:
-		f.ofAggregate(n, inputs[0])
+		f.ofAggregate(n, op, inputs[0])
 	case logical.Top:
-		f.ofTop(n, inputs[0])
+		f.ofTop(n, op, inputs[0])
+	case logical.Window:
+		copy(f.columns, inputs[0].columns)
+		f.keys = inputs[0].keys
+		f.appends = false
+	case logical.Shared, logical.Named:
+		return inputs[0]
+	case logical.Hop, logical.Sessions, logical.Clock: // deriveTime adds their facts
+	case logical.Lateral:
 	}
 	return f
 }
@@ -94,19 +102,19 @@ func (f *facts) assume(conditions []*planv1.Expr) {
 	}
 }
 
-func (f *facts) ofScan(n *logical.Node) {
-	t := n.Table
+func (f *facts) ofScan(n *logical.Node, op logical.Scan) {
+	t := op.Table
 	f.appends = !t.Changes
 	f.ends = t.Endpoint.Bounded
 	var key []int
-	for i, column := range n.Picks {
+	for i, column := range op.Picks {
 		f.columns[i].notNull = t.Columns[column].NotNull
 		if !slices.Contains(t.Key, uint32(column)) {
 			continue
 		}
 		key = append(key, i)
 		if t.Endpoint.Connector == logical.Postgres {
-			f.columns[i].keyOf = n
+			f.columns[i].keyOf = &op
 		}
 	}
 	if len(key) > 0 && len(key) == len(t.Key) {
@@ -141,20 +149,20 @@ func (f *facts) ofJoin(n *logical.Node, left, right *facts) {
 	width := len(left.columns)
 	f.columns = slices.Concat(left.columns, right.columns)
 	for i := range f.columns {
-		if i < width && n.Outer[1] || i >= width && n.Outer[0] {
+		if i < width && n.Outer()[1] || i >= width && n.Outer()[0] {
 			f.columns[i].notNull = false
 		}
 	}
 	if isInner(n) {
 		f.assume(n.Exprs)
 	}
-	if n.Lookup {
+	if isLookup(n) {
 		f.appends = true
 		return
 	}
 	f.appends = f.appends && isInner(n) // a first partner retracts the padded row
 	f.addJoinKeys(n, left, right)
-	if n.Outer == [2]bool{true, false} {
+	if n.Outer() == [2]bool{true, false} {
 		filled, _ := partition(logical.Range(len(right.columns)), right.isNotNull)
 		f.padding = columnSet(filled).shift(width)
 		f.unmatchedKeys = left.keys
@@ -178,10 +186,10 @@ func (f *facts) addJoinKeys(n *logical.Node, left, right *facts) {
 	width := len(left.columns)
 	equated, partners := equatedColumns(n)
 	lefts, rights := equated.cut(width)
-	if right.isUnique(rights) && !n.Outer[1] {
+	if right.isUnique(rights) && !n.Outer()[1] {
 		f.keys = slices.Clone(left.keys)
 	}
-	if left.isUnique(lefts) && !n.Outer[0] {
+	if left.isUnique(lefts) && !n.Outer()[0] {
 		for _, key := range right.keys {
 			f.addKey(key.shift(width))
 		}
@@ -189,7 +197,7 @@ func (f *facts) addJoinKeys(n *logical.Node, left, right *facts) {
 	for _, l := range left.keys {
 		for _, r := range right.keys {
 			// In a full join, each side may have a row without a partner whose key is all nulls.
-			if !n.Outer[0] || !n.Outer[1] || slices.ContainsFunc(l, left.isNotNull) || slices.ContainsFunc(r, right.isNotNull) {
+			if !n.Outer()[0] || !n.Outer()[1] || slices.ContainsFunc(l, left.isNotNull) || slices.ContainsFunc(r, right.isNotNull) {
 				f.addKey(l, r.shift(width))
 			}
 		}
@@ -223,29 +231,28 @@ func equatedColumns(n *logical.Node) (equated columnSet, partners []int) {
 	return equated, partners
 }
 
-func (f *facts) ofAggregate(n *logical.Node, in *facts) {
-	copy(f.columns, in.columns[:n.Keys])
-	for i, c := range n.Calls {
-		f.columns[n.Keys+i].notNull = expr.AggregateName(c) == "count" || n.Keys > 0 && in.isNotNull(int(c.GetColumn())) && expr.AlwaysHasResult(c)
+func (f *facts) ofAggregate(n *logical.Node, op logical.Aggregate, in *facts) {
+	copy(f.columns, in.columns[:op.Keys])
+	for i, c := range op.Calls {
+		f.columns[op.Keys+i].notNull = expr.AggregateName(c) == "count" || op.Keys > 0 && in.isNotNull(int(c.GetColumn())) && expr.AlwaysHasResult(c)
 	}
 	for _, key := range in.keys {
-		if _, others := key.cut(n.Keys); len(others) == 0 {
+		if _, others := key.cut(op.Keys); len(others) == 0 {
 			f.addKey(key)
 		}
 	}
-	f.addKey(slices.DeleteFunc(logical.Range(n.Keys-n.Dependent), func(i int) bool {
-		return n.Inputs[0].Op == logical.Project && logical.Equal(n.Inputs[0].Exprs[i], logical.True()) // as for EXISTS
+	f.addKey(slices.DeleteFunc(logical.Range(op.Keys-op.Dependent), func(i int) bool {
+		return logical.Is[logical.Project](n.Inputs[0]) && logical.Equal(n.Inputs[0].Exprs[i], logical.True()) // as for EXISTS
 	}))
-	f.appends = f.appends && len(n.Calls) == 0 && every(n.Types, hasOneForm)
+	f.appends = f.appends && len(op.Calls) == 0 && every(n.Types, hasOneForm)
 }
 
-func (f *facts) ofTop(n *logical.Node, in *facts) {
+func (f *facts) ofTop(n *logical.Node, top logical.Top, in *facts) {
 	copy(f.columns, in.columns)
 	f.appends = false
-	top := n.Top
 	numbers := top.Ranking == planv1.Ranking_RANKING_ROW_NUMBER
 	if numbers && top.GetLimit() == top.Offset+1 {
-		f.addKey(sortColumns(top.Partition))
+		f.addKey(logical.SortColumns(top.Partition))
 	}
 	f.keys = append(f.keys, in.keys...)
 	if !top.EmitsRank {
@@ -254,6 +261,6 @@ func (f *facts) ofTop(n *logical.Node, in *facts) {
 	rank := n.Width() - 1
 	f.columns[rank].notNull = true
 	if numbers {
-		f.addKey(sortColumns(top.Partition), []int{rank})
+		f.addKey(logical.SortColumns(top.Partition), []int{rank})
 	}
 }

@@ -19,11 +19,11 @@ func (r *rewriter) push(n *logical.Node, conditions []*planv1.Expr) *logical.Nod
 		return r.push(n, nil).Where(conditions...)
 	}
 	if slices.ContainsFunc(conditions, expr.HasNow) && stopsClock(n) {
-		timed, others := partition(conditions, func(e *planv1.Expr) bool { return expr.HasNow(e) || expr.MayFail(e) && n.Op != logical.Join })
+		timed, others := partition(conditions, func(e *planv1.Expr) bool { return expr.HasNow(e) || expr.MayFail(e) && !logical.Is[logical.Join](n) })
 		return r.push(n, others).Where(timed...)
 	}
 	var moved, kept []*planv1.Expr
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case logical.Filter:
 		return r.push(n.Inputs[0], conjuncts(n.Exprs, conditions))
 	case logical.Join:
@@ -42,15 +42,17 @@ func (r *rewriter) push(n *logical.Node, conditions []*planv1.Expr) *logical.Nod
 		kept, moved = partition(conditions, expr.MayFail)
 	case logical.Aggregate:
 		// Without keys there is a row even if the input is empty.
-		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return n.Keys > 0 && keepsGroups(e, n, logical.Range(n.Keys)) })
+		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return op.Keys > 0 && keepsGroups(e, n, logical.Range(op.Keys)) })
 	case logical.Hop:
 		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !isCorrelated(e) && usesOnly(e, 0, n.Width()-1) })
 	case logical.Sessions:
-		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !isCorrelated(e) && keepsGroups(e, n, logical.Range(n.Keys)) })
+		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !isCorrelated(e) && keepsGroups(e, n, logical.Range(op.Keys)) })
 	case logical.Top:
-		n, conditions = limitRank(n, conditions)
-		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !expr.MayFail(e) && keepsGroups(e, n, sortColumns(n.Top.Partition)) })
-	default:
+		n, conditions = limitRank(n, op, conditions)
+		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !expr.MayFail(e) && keepsGroups(e, n, op.Keys()) })
+	case logical.Window:
+		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !expr.MayFail(e) && keepsGroups(e, n, op.Keys()) })
+	case logical.Scan, logical.Values, logical.Shared, logical.Clock:
 		kept = conditions
 	}
 	return n.With(logical.Map(n.Inputs, func(in *logical.Node) *logical.Node { return r.push(in, moved) })...).Where(kept...)
@@ -77,22 +79,21 @@ func keepsGroups(e *planv1.Expr, n *logical.Node, keys []int) bool {
 }
 
 // limitRank turns conditions on a rank into the limit of its top, and returns the conditions that remain.
-func limitRank(n *logical.Node, conditions []*planv1.Expr) (_ *logical.Node, rest []*planv1.Expr) {
-	if !n.Top.EmitsRank {
+func limitRank(n *logical.Node, top logical.Top, conditions []*planv1.Expr) (_ *logical.Node, rest []*planv1.Expr) {
+	if !top.EmitsRank {
 		return n, conditions
 	}
-	n = n.With(n.Inputs...)
-	n.Top = proto.CloneOf(n.Top)
+	top.Top = proto.CloneOf(top.Top)
 	for _, e := range conditions {
 		limit, exact := rankLimit(e, n.Width()-1)
-		if limit != unlimited && (n.Top.Limit == nil || uint64(max(limit, 1)) < *n.Top.Limit) {
-			n.Top.Limit = new(uint64(max(limit, 1)))
+		if limit != unlimited && (top.Limit == nil || uint64(max(limit, 1)) < *top.Limit) {
+			top.Limit = new(uint64(max(limit, 1)))
 		}
 		if !exact || limit < 1 {
 			rest = append(rest, e)
 		}
 	}
-	return n, rest
+	return logical.New(top, n.Inputs...), rest
 }
 
 const unlimited = math.MaxInt64

@@ -47,7 +47,7 @@ func isDirect(o *logical.Output, f *facts) bool {
 		return true
 	}
 	return f.appends && !f.retractsEarlier && len(o.Table.Key)+len(o.Order) == 0 &&
-		o.Table.Endpoint.Encoding != planv1.Encoding_ENCODING_TUPLES && !o.Query.Any(func(n *logical.Node) bool { return n.Lookup })
+		o.Table.Endpoint.Encoding != planv1.Encoding_ENCODING_TUPLES && !o.Query.Any(isLookup)
 }
 
 func resultOf(o *logical.Output, f *facts) (*planv1.Result, error) {

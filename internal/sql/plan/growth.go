@@ -11,9 +11,9 @@ import (
 func warnOfGrowth(all []*described, outputs []*logical.Output) {
 	timed := map[string]bool{}
 	for _, o := range outputs {
-		o.Query.Any(func(n *logical.Node) bool {
-			if n.Op == logical.Scan && n.Table.EventTime != nil {
-				timed[n.Table.Name] = true
+		o.Query.Reads(func(t *logical.Table) bool {
+			if t.EventTime != nil {
+				timed[t.Name] = true
 			}
 			return false
 		})

@@ -8,19 +8,26 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-func isInner(n *logical.Node) bool { return n.Op == logical.Join && n.Outer == [2]bool{} }
+func isInner(n *logical.Node) bool { return logical.Is[logical.Join](n) && n.Outer() == [2]bool{} }
+
+func isLookup(n *logical.Node) bool {
+	join, _ := n.Op.(logical.Join)
+	return join.Lookup
+}
 
 func (r *rewriter) pushIntoJoin(n *logical.Node, where []*planv1.Expr) *logical.Node {
 	n = n.With(n.Inputs...)
+	join := n.Op.(logical.Join)
 	bounds := []int{0, n.Inputs[0].Width(), n.Width()}
 	for _, column := range nonNull(where) { // padded rows would not pass
 		if column < bounds[1] {
-			n.Outer[1] = false
+			join.Outer[1] = false
 		} else {
-			n.Outer[0] = false
+			join.Outer[0] = false
 		}
 	}
-	if isInner(n) && !n.Lookup {
+	n.Op = join
+	if isInner(n) && !join.Lookup {
 		return r.reorder(n, where)
 	}
 	n.Exprs = conjuncts(n.Exprs)
@@ -33,9 +40,9 @@ func (r *rewriter) pushIntoJoin(n *logical.Node, where []*planv1.Expr) *logical.
 		isLocal := func(e *planv1.Expr) bool { return usesOnly(e, bounds[side], bounds[side+1]) }
 		var moved []*planv1.Expr
 		switch {
-		case !n.Outer[side]:
+		case !join.Outer[side]:
 			moved, n.Exprs = partition(n.Exprs, func(e *planv1.Expr) bool { return isLocal(e) && !expr.MayFail(e) })
-		case !n.Outer[1-side]:
+		case !join.Outer[1-side]:
 			moved, where = divide(where, isLocal)
 		}
 		inputs[side] = r.push(in, logical.Shift(moved, -bounds[side]))
@@ -68,10 +75,10 @@ func (m member) own(all []*planv1.Expr) []*planv1.Expr {
 
 func (p *product) add(n *logical.Node, start int) {
 	switch {
-	case isInner(n) && !n.Lookup:
+	case isInner(n) && !isLookup(n):
 		p.add(n.Inputs[0], start)
 		p.add(n.Inputs[1], start+n.Inputs[0].Width())
-	case n.Op == logical.Filter && !slices.ContainsFunc(n.Exprs, expr.MayFail):
+	case logical.Is[logical.Filter](n) && !slices.ContainsFunc(n.Exprs, expr.MayFail):
 		p.add(n.Inputs[0], start)
 	default:
 		p.members = append(p.members, member{n, columnSet(logical.Range(n.Width())).shift(start)})
@@ -149,7 +156,7 @@ func (r *rewriter) reorder(n *logical.Node, where []*planv1.Expr) *logical.Node 
 			continue
 		}
 		conditions := p.take(p.isJoined, how == byFailingKey || len(p.members) == 0)
-		joined = logical.Node{Op: logical.Join, Exprs: logical.Renumber(conditions, p.position)}.With(joined, m.Node)
+		joined = logical.Node{Op: logical.Join{}, Exprs: logical.Renumber(conditions, p.position)}.With(joined, m.Node)
 	}
 	return joined.Select(logical.Renumber(n.Columns(), p.position))
 }
@@ -189,8 +196,8 @@ func joinOf(n *logical.Node) *planv1.Join {
 		equalities, rest = partition(n.Exprs, isKey)
 	}
 	j := &planv1.Join{
-		Left:  &planv1.JoinSide{Width: uint32(bounds[1]), Outer: n.Outer[0]},
-		Right: &planv1.JoinSide{Width: uint32(n.Inputs[1].Width()), Outer: n.Outer[1]},
+		Left:  &planv1.JoinSide{Width: uint32(bounds[1]), Outer: n.Outer()[0]},
+		Right: &planv1.JoinSide{Width: uint32(n.Inputs[1].Width()), Outer: n.Outer()[1]},
 	}
 	if len(rest) > 0 {
 		j.Condition = logical.Apply("and", rest...)

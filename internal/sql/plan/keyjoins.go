@@ -36,7 +36,7 @@ type reference struct{ from, to int }
 // joinReferences joins the members that refer to a key of another, because such a join never adds rows. It leaves the last join, which
 // takes the conditions that may fail. Endless streams keep the written order, on which the bounds of their state depend.
 func (p *product) joinReferences() {
-	if len(p.members) < 3 || slices.ContainsFunc(p.members, func(m member) bool { return m.Any(isEndlessStream) }) {
+	if len(p.members) < 3 || slices.ContainsFunc(p.members, func(m member) bool { return m.Reads(isEndlessStream) }) {
 		return
 	}
 	known := logical.Map(p.members, func(m member) *facts { return earlyFacts(m.Node) })
@@ -49,7 +49,7 @@ func (p *product) joinReferences() {
 		i := min(best.from, best.to)
 		j := max(best.from, best.to)
 		both := member{columns: slices.Concat(p.members[i].columns, p.members[j].columns)}
-		both.Node = logical.Node{Op: logical.Join, Exprs: both.own(p.take(both.has, false))}.With(p.members[i].Node, p.members[j].Node)
+		both.Node = logical.Node{Op: logical.Join{}, Exprs: both.own(p.take(both.has, false))}.With(p.members[i].Node, p.members[j].Node)
 		p.members[i] = both
 		known[i] = derive(both.Node, []*facts{known[i], known[j]})
 		p.members = slices.Delete(p.members, j, j+1)
@@ -57,8 +57,8 @@ func (p *product) joinReferences() {
 	}
 }
 
-func isEndlessStream(n *logical.Node) bool {
-	return n.Op == logical.Scan && !n.Table.Changes && !n.Table.Endpoint.Bounded
+func isEndlessStream(t *logical.Table) bool {
+	return !t.Changes && !t.Endpoint.Bounded
 }
 
 // references returns all references between the members, which have the given facts.
@@ -93,7 +93,7 @@ func (p *product) ownerOf(e *planv1.Expr) int {
 // bestReference prefers a join that removes rows, and first among the smaller tables, to which others refer. Otherwise it prefers a
 // join of rows that are already filtered.
 func (p *product) bestReference(all []reference) reference {
-	filtered := logical.Map(p.members, func(m member) bool { return m.Any(func(n *logical.Node) bool { return n.Op == logical.Filter }) })
+	filtered := logical.Map(p.members, func(m member) bool { return m.Any(logical.Is[logical.Filter]) })
 	small := make([]bool, len(p.members))
 	for _, r := range all {
 		small[r.to] = true

@@ -15,15 +15,15 @@ func (u *unnester) lateral(n *logical.Node) *logical.Node {
 	on := conjuncts(n.Exprs[1:])
 	rows := u.outerRows(in)
 	v := rows.invoke(n.Exprs[0], nil)
-	if n.Outer[0] {
+	if n.Op.(logical.Lateral).Outer {
 		return rows.joinRows(u.matching(v, in.Width(), on), true)
 	}
-	if v.Query.Op != logical.Union || v.Query.Any(func(below *logical.Node) bool { return below.Op == logical.Scan }) {
+	if !logical.Is[logical.Union](v.Query) || v.Query.Any(logical.Is[logical.Scan]) {
 		return u.filter(rows.joinRows(v, false), on)
 	}
 	in = shareable(in, len(v.Query.Inputs)) // each row of VALUES becomes a projection, which needs no state
 	branches := logical.Map(v.Query.Inputs, func(row *logical.Node) *logical.Node { return u.outerRows(in).joinRows(v.over(row), false) })
-	return u.filter(logical.Node{Op: logical.Union, Types: n.Types}.With(branches...), on)
+	return u.filter(logical.UnionOf(n.Types, branches...), on)
 }
 
 func (o *outerRows) joinRows(v invocation, outer bool) *logical.Node {
@@ -105,12 +105,12 @@ func (u *unnester) evaluateOnPairs(n *logical.Node) *logical.Node {
 		var nested []*planv1.Expr
 		nested, plain.Exprs = partition(n.Exprs, logical.HasSubquery)
 		return u.filter(&plain, nested)
-	case n.Lookup:
+	case isLookup(n):
 		return u.refuse(n, refusal.Unsupported(n.Offset, "this subquery in the ON of LEFT JOIN lookup", "move it to a view, and look that view up"))
-	case !n.Outer[0]:
+	case !n.Outer()[0]:
 		mirror, columns := mirrored(n)
 		return u.evaluateOnPairs(mirror).Select(columns)
-	case !n.Outer[1]:
+	case !n.Outer()[1]:
 		return u.outerRows(n.Inputs[0]).joinRows(u.partners(n), true)
 	}
 	n = n.With(shareable(n.Inputs[0], 2), shareable(n.Inputs[1], 2))
@@ -119,7 +119,7 @@ func (u *unnester) evaluateOnPairs(n *logical.Node) *logical.Node {
 	rights := u.outerRows(n.Inputs[1])
 	rights.exclude(u.partners(mirror))
 	unmatched := rights.node().Select(append(nullsLike(n.Inputs[0].Columns()), n.Inputs[1].Columns()...))
-	return logical.Node{Op: logical.Union, Types: n.Types}.With(lefts, unmatched)
+	return logical.UnionOf(n.Types, lefts, unmatched)
 }
 
 // partners returns the right side of a join as a subquery of the left side.

@@ -11,25 +11,27 @@ import (
 // lift merges projections, and moves their parts that may fail above filters, joins and tops. PostgreSQL merges a simple subquery into
 // its parent, and so never evaluates the subquery's columns for rows that the parent removes.
 func (r *rewriter) lift(n *logical.Node) *logical.Node {
-	if n.Op == logical.Shared {
-		return r.liftOverShared(n)
+	if op, ok := n.Op.(logical.Shared); ok {
+		return r.liftOverShared(n, op)
 	}
 	n = n.With(logical.Map(n.Inputs, r.lift)...)
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case logical.Project, logical.Filter:
 		return r.liftOverStep(n)
 	case logical.Join:
 		return r.liftOverJoin(n)
-	case logical.Top:
-		return liftOverTop(n)
+	case logical.Top, logical.Window:
+		return liftOverPartitions(n.Inputs[0], op.(logical.Partitioned))
 	case logical.Named:
 		// A top breaks ties by the whole row. All readers of a named query must see the same choice, so the node stays and prevents pruning.
-		if n.Uses < 2 || !n.Any(func(below *logical.Node) bool { return below.Op == logical.Top }) {
+		if op.Readers < 2 || !n.Any(logical.Is[logical.Partitioned]) {
 			return n.Inputs[0]
 		}
 		lower, upper := split(n.Inputs[0], nil)
 		lower, upper = selectUsed(lower, upper)
 		return n.With(lower).Select(upper)
+	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Union, logical.Lateral, logical.Shared, logical.Hop,
+		logical.Sessions, logical.Clock:
 	}
 	return n
 }
@@ -42,14 +44,14 @@ func selectUsed(n *logical.Node, all []*planv1.Expr) (*logical.Node, []*planv1.E
 
 func (r *rewriter) liftOverStep(n *logical.Node) *logical.Node {
 	in := n.Inputs[0]
-	if in.Op != logical.Project {
+	if !logical.Is[logical.Project](in) {
 		return n
 	}
 	merged, ok := r.substitute(n.Exprs, in.Exprs)
 	switch {
 	case !ok:
 		return n
-	case n.Op == logical.Project:
+	case logical.Is[logical.Project](n):
 		return in.Inputs[0].Select(merged)
 	}
 	return in.Inputs[0].Where(merged...).Select(in.Exprs)
@@ -58,7 +60,7 @@ func (r *rewriter) liftOverStep(n *logical.Node) *logical.Node {
 // split divides a projection. `lower` computes whatever cannot fail, and the columns in `early`. `upper` computes n's columns from those
 // of `lower`.
 func split(n *logical.Node, early []int) (lower *logical.Node, upper []*planv1.Expr) {
-	if n.Op != logical.Project {
+	if !logical.Is[logical.Project](n) {
 		return n, n.Columns()
 	}
 	var parts []*planv1.Expr
@@ -81,6 +83,7 @@ func isColumn(e *planv1.Expr) bool {
 	return ok
 }
 
+// isConstant reports whether e reads no column of its own row. It may still read now(), or the columns of an outer query as parameters.
 func isConstant(e *planv1.Expr) bool { return !isColumn(e) && every(logical.Arguments(e), isConstant) }
 
 func onlyColumns(all []*planv1.Expr) bool { return every(all, isColumn) }
@@ -90,8 +93,8 @@ func every[T any](all []T, f func(T) bool) bool {
 }
 
 func (r *rewriter) liftOverJoin(n *logical.Node) *logical.Node {
-	left, lefts := splitSide(n.Inputs[0], n.Outer[1])
-	right, rights := splitSide(n.Inputs[1], n.Outer[0])
+	left, lefts := splitSide(n.Inputs[0], n.Outer()[1])
+	right, rights := splitSide(n.Inputs[1], n.Outer()[0])
 	upper := slices.Concat(lefts, logical.Shift(rights, left.Width()))
 	conditions, ok := r.substitute(n.Exprs, upper)
 	// A condition that may fail stays in an outer join, which cannot follow the clock.
@@ -121,13 +124,8 @@ func splitSide(n *logical.Node, padded bool) (*logical.Node, []*planv1.Expr) {
 	})
 }
 
-func liftOverTop(n *logical.Node) *logical.Node {
-	lower, upper := split(n.Inputs[0], n.TopColumns())
-	n.RenumberTop(func(i int) int { return int(upper[i].GetColumn()) })
-	n = n.With(lower)
+func liftOverPartitions(in *logical.Node, op logical.Partitioned) *logical.Node {
+	lower, upper := split(in, op.Reads())
+	n := logical.New(op.Renumbered(func(i int) int { return int(upper[i].GetColumn()) }), lower)
 	return n.Select(slices.Concat(upper, n.Columns()[lower.Width():]))
-}
-
-func sortColumns(keys ...[]*planv1.SortKey) []int {
-	return logical.Map(slices.Concat(keys...), func(k *planv1.SortKey) int { return int(k.Column) })
 }

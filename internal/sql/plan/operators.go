@@ -108,16 +108,16 @@ func (b *builder) emit(n *logical.Node) (out stream, err error) {
 	if !out.appends {
 		out.cause = causeOfChanges(n, inputs)
 	}
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case logical.Union:
 	case logical.Hop:
 		for _, edge := range out.edges {
-			edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Hop{Hop: &planv1.Hop{Slide: n.Span, Count: n.Count}}})
+			edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Hop{Hop: &planv1.Hop{Slide: op.Slide, Count: op.Count}}})
 		}
 	case logical.Scan:
-		out.edges = []*planv1.Input{b.tables[n.Table].edge(n)}
+		out.edges = []*planv1.Input{b.tables[op.Table].edge(op)}
 	case logical.Values:
-		out.edges, err = b.share("values", valuesOf(n))
+		out.edges, err = b.share("values", valuesOf(op, n.Types))
 	case logical.Filter, logical.Project, logical.Repeat:
 		b.parts += len(out.edges) * logical.Size(maxParts, n.Exprs...)
 		if b.parts > maxParts {
@@ -126,7 +126,9 @@ func (b *builder) emit(n *logical.Node) (out stream, err error) {
 		for _, edge := range out.edges {
 			addSteps(edge, n)
 		}
-	default:
+	case logical.Lateral, logical.Shared, logical.Named:
+		panic(misplaced(n))
+	case logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Sessions, logical.Clock:
 		out.edges, err = b.stateful(n, inputs, out.timing)
 		if len(b.plan.Operators) == operators { // the plan already had all of this
 			b.parts = parts
@@ -148,13 +150,13 @@ func addSteps(edge *planv1.Input, n *logical.Node) {
 		all = logical.Substitute(all, edge.Steps[last].GetProject().Values)
 		edge.Steps = edge.Steps[:last]
 	}
-	switch n.Op {
-	case logical.Project:
+	switch {
+	case logical.Is[logical.Project](n):
 		edge.Steps = append(edge.Steps, projection(all))
 		return
-	case logical.Repeat:
+	case logical.Is[logical.Repeat](n):
 		edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Repeat{Repeat: all[0]}})
-	case logical.Filter:
+	case logical.Is[logical.Filter](n):
 		for _, e := range all {
 			edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Filter{Filter: e}})
 		}
@@ -176,34 +178,43 @@ func (b *builder) stateful(n *logical.Node, inputs []stream, t timing) ([]*planv
 	for side, in := range inputs {
 		connect(op, side, in)
 	}
-	switch {
-	case n.Op == logical.Aggregate:
-		if n.Label != "" {
-			op.Description = n.Label + ":"
+	switch o := n.Op.(type) {
+	case logical.Aggregate:
+		if o.Label != "" {
+			op.Description = o.Label + ":"
 		}
-		op.Kind = &planv1.Operator_Aggregate{Aggregate: &planv1.Aggregate{Keys: n.Types[:n.Keys], Calls: n.Calls}}
-		op.Single = n.Keys == 0
+		op.Kind = &planv1.Operator_Aggregate{Aggregate: &planv1.Aggregate{Keys: n.Types[:o.Keys], Calls: o.Calls}}
+		op.Single = o.Keys == 0
 		return b.share("aggregate", op)
-	case len(n.Windows) > 0:
-		op.Kind = &planv1.Operator_Window{Window: &planv1.Window{Partition: n.Top.Partition, Order: n.Top.Order, Calls: n.Windows, Streams: t.streams}}
-		op.Single = len(n.Top.Partition) == 0
+	case logical.Window:
+		op.Kind = &planv1.Operator_Window{Window: &planv1.Window{Partition: o.Partition, Order: o.Order, Calls: o.Calls, Streams: t.streams}}
+		op.Single = len(o.Partition) == 0
 		return b.share("window", op)
-	case n.Op == logical.Top:
-		op.Kind = &planv1.Operator_Top{Top: proto.CloneOf(n.Top)}
+	case logical.Top:
+		op.Kind = &planv1.Operator_Top{Top: proto.CloneOf(o.Top)}
 		op.GetTop().Deduplicates = t.deduplicates
-		op.Single = len(n.Top.Partition) == 0
+		op.Single = len(o.Partition) == 0
 		return b.share("top", op)
-	case n.Op == logical.Sessions:
-		grouping := &planv1.Aggregate{Keys: n.Types[:n.Keys], Calls: n.Calls}
-		op.Kind = &planv1.Operator_Sessions{Sessions: &planv1.Sessions{Aggregate: grouping, Gap: n.Span, Grouped: n.Grouped}}
-		op.Single = n.Keys == 0
+	case logical.Sessions:
+		grouping := &planv1.Aggregate{Keys: n.Types[:o.Keys], Calls: o.Calls}
+		op.Kind = &planv1.Operator_Sessions{Sessions: &planv1.Sessions{Aggregate: grouping, Gap: o.Gap, Grouped: o.Grouped}}
+		op.Single = o.Keys == 0
 		return b.share("sessions", op)
-	case n.Op == logical.Clock:
+	case logical.Clock:
 		op.Kind = &planv1.Operator_Clock{Clock: clockOf(n)}
 		op.Single = true
 		return b.share("clock", op)
-	case n.Lookup:
-		if !inputs[0].appends {
+	case logical.Join:
+		return b.join(n, op, inputs[0])
+	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Repeat, logical.Union, logical.Lateral, logical.Shared,
+		logical.Named, logical.Hop:
+	}
+	panic(misplaced(n))
+}
+
+func (b *builder) join(n *logical.Node, op *planv1.Operator, left stream) ([]*planv1.Input, error) {
+	if isLookup(n) {
+		if !left.appends {
 			return nil, refusal.Unsupported(n.Offset, "lookup for rows that can change",
 				"the left side must come from files or from a topic without a key; otherwise join the table itself")
 		}

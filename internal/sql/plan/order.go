@@ -7,9 +7,8 @@ import (
 
 // checkOrder refuses, or warns of, an ORDER BY that a gate cannot keep: over an endless input, it sorts only the rows of each step.
 func (s *Script) checkOrder(outputs []*logical.Output) error {
-	isEndless := func(n *logical.Node) bool { return n.Op == logical.Scan && !n.Table.Endpoint.Bounded }
 	for _, o := range outputs {
-		if len(o.Order) == 0 || o.SortOffset == 0 || !o.Query.Any(isEndless) {
+		if len(o.Order) == 0 || o.SortOffset == 0 || ends(o.Query) {
 			continue
 		}
 		if onlyAppends(o) {

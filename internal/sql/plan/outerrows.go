@@ -186,9 +186,9 @@ func (o *outerRows) scalar(v invocation) *planv1.Expr {
 }
 
 // summary returns some aggregates over the first column of a node.
-func summary(n *logical.Node, names ...string) *logical.Node {
+func summary(n *logical.Node, names ...string) logical.Aggregate {
 	calls := logical.Map(names, func(name string) *planv1.AggregateCall { return expr.PlannedAggregate(name, n.Types[0]) })
-	return logical.Node{Op: logical.Aggregate, Calls: calls, Label: subqueryLabel}.With(n)
+	return logical.Aggregate{Calls: calls, Label: subqueryLabel}
 }
 
 const subqueryLabel = "subquery"
@@ -220,9 +220,10 @@ func joinNodes(left, right *logical.Node, outer [2]bool, conditions []*planv1.Ex
 	case isUnit(left):
 		return right.Where(conditions...)
 	}
-	return logical.Node{Op: logical.Join, Outer: outer, Exprs: conditions}.With(left, right)
+	return logical.Node{Op: logical.Join{Outer: outer}, Exprs: conditions}.With(left, right)
 }
 
 func isUnit(n *logical.Node) bool {
-	return n.Op == logical.Values && len(n.Rows) == 1 && n.Width() == 0 || n.Op == logical.Shared && isUnit(n.Inputs[0])
+	values, _ := n.Op.(logical.Values)
+	return len(values.Rows) == 1 && n.Width() == 0 || logical.Is[logical.Shared](n) && isUnit(n.Inputs[0])
 }

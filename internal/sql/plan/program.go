@@ -43,7 +43,7 @@ func completeForProgram(r *planv1.Result, o *logical.Output, f *facts) error {
 }
 
 func looksUpStream(n *logical.Node) bool {
-	return n.Lookup && n.Inputs[len(n.Inputs)-1].Any(func(n *logical.Node) bool {
-		return n.Op == logical.Scan && n.Table.Endpoint.Connector == logical.Stream && !n.Table.Endpoint.Bounded
+	return isLookup(n) && n.Inputs[len(n.Inputs)-1].Reads(func(t *logical.Table) bool {
+		return t.Endpoint.Connector == logical.Stream && !t.Endpoint.Bounded
 	})
 }

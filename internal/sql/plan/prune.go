@@ -51,19 +51,22 @@ func narrow(n *logical.Node, needed columnSet) *logical.Node {
 
 // prune is like narrow, but may keep further columns. It returns the columns that it has kept.
 func prune(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
-	switch n.Op {
+	switch op := n.Op.(type) {
 	case logical.Scan:
-		n.Picks = pick(n.Picks, needed)
+		n.Op = logical.Scan{Table: op.Table, Picks: pick(op.Picks, needed)}
 		return n.With(), needed
-	case logical.Values, logical.Union:
+	case logical.Values:
+		n.Op = logical.Values{Rows: logical.Map(op.Rows, func(row []*planv1.Expr) []*planv1.Expr { return pick(row, needed) })}
 		n.Types = pick(n.Types, needed)
-		n.Rows = logical.Map(n.Rows, func(row []*planv1.Expr) []*planv1.Expr { return pick(row, needed) })
+		return &n, needed
+	case logical.Union:
+		n.Types = pick(n.Types, needed)
 		return n.With(logical.Map(n.Inputs, func(in *logical.Node) *logical.Node { return narrow(in, needed) })...), needed
 	case logical.Project:
 		values := pick(n.Exprs, needed)
 		in, emitted := prune(*n.Inputs[0], logical.Used(values...))
 		return in.Select(logical.Renumber(values, emitted.position)), needed
-	case logical.Filter, logical.Repeat:
+	case logical.Filter, logical.Repeat, logical.Clock:
 		in, emitted := prune(*n.Inputs[0], setOf(needed, logical.Used(n.Exprs...)))
 		n.Exprs = logical.Renumber(n.Exprs, emitted.position)
 		return n.With(in), emitted
@@ -73,44 +76,59 @@ func prune(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
 		n.Exprs = logical.Renumber(n.Exprs, needed.position)
 		return n.With(narrow(n.Inputs[0], left), narrow(n.Inputs[1], right)), needed
 	case logical.Shared:
-		*n.Needed = setOf(*n.Needed, needed)
-		return prune(*n.Inputs[0], *n.Needed)
+		*op.Needed = setOf(*op.Needed, needed)
+		return prune(*n.Inputs[0], *op.Needed)
 	case logical.Aggregate:
-		return pruneAggregate(n, needed)
+		return pruneAggregate(n, op, needed)
 	case logical.Hop:
 		return pruneHop(n, needed)
 	case logical.Sessions:
-		return pruneSessions(n, needed)
+		return pruneSessions(n, op, needed)
 	case logical.Top:
-		return pruneTop(n, needed)
+		return pruneTop(n.Inputs[0], op, needed)
+	case logical.Window:
+		return pruneWindow(n.Inputs[0], op, needed)
+	case logical.Named:
+		return prune(*n.Inputs[0], logical.Range(n.Width())) // a named query keeps all its columns
+	case logical.Lateral:
 	}
-	return prune(*n.Inputs[0], logical.Range(n.Width())) // a named query keeps all its columns
+	panic(misplaced(&n))
 }
 
-func pruneAggregate(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
-	_, calls := needed.cut(n.Keys)
-	if n.Keys+len(calls) == 0 {
-		return &logical.Node{Op: logical.Values, Rows: [][]*planv1.Expr{nil}}, nil
+func pruneAggregate(n logical.Node, op logical.Aggregate, needed columnSet) (*logical.Node, columnSet) {
+	_, calls := needed.cut(op.Keys)
+	if op.Keys+len(calls) == 0 {
+		return logical.Unit(), nil
 	}
-	n.Calls = logical.Map(pick(n.Calls, calls), proto.CloneOf)
-	withArgument, _ := partition(n.Calls, func(c *planv1.AggregateCall) bool { return c.Column != nil })
-	inputs := setOf(logical.Range(n.Keys), logical.Map(withArgument, func(c *planv1.AggregateCall) int { return int(*c.Column) }))
+	op.Calls = logical.Map(pick(op.Calls, calls), proto.CloneOf)
+	withArgument, _ := partition(op.Calls, func(c *planv1.AggregateCall) bool { return c.Column != nil })
+	inputs := setOf(logical.Range(op.Keys), logical.Map(withArgument, func(c *planv1.AggregateCall) int { return int(*c.Column) }))
 	for _, c := range withArgument {
 		*c.Column = uint32(inputs.position(int(*c.Column)))
 	}
-	return n.With(narrow(n.Inputs[0], inputs)), setOf(logical.Range(n.Keys), needed)
+	return logical.New(op, narrow(n.Inputs[0], inputs)), setOf(logical.Range(op.Keys), needed)
 }
 
-func pruneTop(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
-	inputs, results := needed.cut(n.Inputs[0].Width())
-	if len(results) == 0 && n.Top.Limit == nil && n.Top.Offset == 0 {
-		return prune(*n.Inputs[0], needed)
+func pruneTop(in *logical.Node, top logical.Top, needed columnSet) (*logical.Node, columnSet) {
+	top.Top = proto.CloneOf(top.Top)
+	top.EmitsRank = needed.has(in.Width())
+	if !top.EmitsRank && top.Limit == nil && top.Offset == 0 {
+		return prune(*in, needed)
 	}
-	if len(n.Windows) > 0 {
-		n.Windows = pick(n.Windows, results)
+	return prunePartitions(in, top, needed)
+}
+
+func pruneWindow(in *logical.Node, w logical.Window, needed columnSet) (*logical.Node, columnSet) {
+	_, results := needed.cut(in.Width())
+	if len(results) == 0 {
+		return prune(*in, needed)
 	}
-	inputs = setOf(inputs, n.TopColumns())
-	n.RenumberTop(inputs.position)
-	n.Top.EmitsRank = n.Top.EmitsRank && len(results) > 0
-	return n.With(narrow(n.Inputs[0], inputs)), setOf(inputs, needed)
+	w.Calls = pick(w.Calls, results)
+	return prunePartitions(in, w, needed)
+}
+
+func prunePartitions(in *logical.Node, op logical.Partitioned, needed columnSet) (*logical.Node, columnSet) {
+	needed = setOf(needed, op.Reads())
+	inputs, _ := needed.cut(in.Width())
+	return logical.New(op.Renumbered(inputs.position), narrow(in, inputs)), needed
 }

@@ -53,24 +53,25 @@ func (p pulled) padded() pulled {
 }
 
 func (p pulled) hasOneRow() bool {
-	return !p.isCorrelated() && (isUnit(p.node) || p.node.Op == logical.Aggregate && p.node.Keys == 0)
+	grouping, isAggregate := p.node.Op.(logical.Aggregate)
+	return !p.isCorrelated() && (isUnit(p.node) || isAggregate && grouping.Keys == 0)
 }
 
 func (p pulled) isCorrelated() bool { return len(p.conditions)+len(p.domain) > 0 }
 
 func (c *correlation) pull(n *logical.Node) pulled {
 	switch {
-	case n.Op == logical.Project:
+	case logical.Is[logical.Project](n):
 		p := c.pull(n.Inputs[0])
 		p.values = c.inline(n.Exprs, p.values)
 		if !p.hasDefault {
 			p.values = c.fillFrom(p.domain, p.values)
 		}
 		return p
-	case n.Op == logical.Filter:
+	case logical.Is[logical.Filter](n):
 		p := c.pullRows(n.Inputs[0])
 		return c.where(p, c.inline(n.Exprs, p.values))
-	case n.Op == logical.Shared && n.Uses < 2:
+	case logical.Is[logical.Shared](n) && n.Op.(logical.Shared).Readers < 2:
 		return c.pull(n.Inputs[0])
 	case !c.isDependent(n):
 		return pulled{node: c.onDemand(n), values: n.Columns()}
@@ -93,21 +94,24 @@ func (c *correlation) pullRows(n *logical.Node) pulled {
 func (c *correlation) pullOperator(n *logical.Node) pulled {
 	inputs := logical.Map(n.Inputs, c.pullRows)
 	p := inputs[0]
-	switch {
-	case n.Op == logical.Aggregate:
-		return c.aggregate(n, p)
-	case n.Op == logical.Top:
-		return c.top(n, p)
-	case n.Op == logical.Union:
+	switch op := n.Op.(type) {
+	case logical.Aggregate:
+		return c.aggregate(op, p)
+	case logical.Top, logical.Window:
+		return c.partitions(op.(logical.Partitioned), p)
+	case logical.Union:
 		return c.union(n, inputs)
-	case n.Op == logical.Join && !n.Lookup:
-		return c.pullJoin(n, p, inputs[1])
-	case n.Op == logical.Repeat: // its count comes from an aggregate, and so has no parameter
-		p.node = logical.Node{Op: logical.Repeat, Exprs: c.inline(n.Exprs, p.values)}.With(p.node)
+	case logical.Join:
+		if !op.Lookup {
+			return c.pullJoin(n, p, inputs[1])
+		}
+	case logical.Repeat: // its count comes from an aggregate, and so has no parameter
+		p.node = logical.Node{Op: logical.Repeat{}, Exprs: c.inline(n.Exprs, p.values)}.With(p.node)
 		return p
-	case n.Op == logical.Shared || n.Op == logical.Named:
+	case logical.Shared, logical.Named:
 		p.node = n.With(p.node)
 		return p
+	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Lateral, logical.Hop, logical.Sessions, logical.Clock:
 	}
 	err := refusal.Unsupported(c.offset, "a column of an outer query in the input of lookup, hop or session", "move the condition to an outer WHERE")
 	return pulled{node: c.refuse(n, err), values: n.Columns()}
@@ -126,12 +130,12 @@ func (c *correlation) union(n *logical.Node, inputs []pulled) pulled {
 		p = c.withDomain(p)
 		return p.node.Select(slices.Concat(p.values, p.domain))
 	})
-	all := logical.Node{Op: logical.Union, Types: slices.Concat(n.Types, branches[0].Types[n.Width():])}.With(branches...)
+	all := logical.UnionOf(slices.Concat(n.Types, branches[0].Types[n.Width():]), branches...)
 	return pulled{node: all, values: n.Columns(), domain: all.Columns()[n.Width():]}
 }
 
 func (c *correlation) pullJoin(n *logical.Node, left, right pulled) pulled {
-	switch n.Outer {
+	switch n.Outer() {
 	case [2]bool{false, false}:
 		return c.innerJoin(n, left, right)
 	case [2]bool{true, false}:
@@ -149,7 +153,7 @@ func (c *correlation) pullJoin(n *logical.Node, left, right pulled) pulled {
 func mirrored(n *logical.Node) (*logical.Node, []*planv1.Expr) {
 	position := func(i int) int { return (i + n.Inputs[1].Width()) % n.Width() }
 	mirror := n.With(n.Inputs[1], n.Inputs[0])
-	mirror.Outer = [2]bool{n.Outer[1], n.Outer[0]}
+	mirror.Op = logical.Join{Outer: [2]bool{n.Outer()[1], n.Outer()[0]}, Lookup: isLookup(n)}
 	mirror.Exprs = logical.Renumber(n.Exprs, position)
 	return mirror, logical.Renumber(n.Columns(), position)
 }
@@ -171,7 +175,7 @@ func (c *correlation) innerJoin(n *logical.Node, left, right pulled) pulled {
 		left = c.withDomain(left)
 	}
 	values, on := c.pair(n, left, right)
-	p := pulled{node: joinNodes(left.node, right.node, n.Outer, nil), conditions: left.conditions, domain: left.domain}
+	p := pulled{node: joinNodes(left.node, right.node, n.Outer(), nil), conditions: left.conditions, domain: left.domain}
 	if p.domain == nil {
 		p.domain = right.shifted(left.node.Width()).domain
 	}
@@ -186,7 +190,7 @@ func (c *correlation) leftJoin(n *logical.Node, left, right pulled) pulled {
 	_, on := c.pair(n, left, right)
 	right = right.padded()
 	left.values, _ = c.pair(n, left, right)
-	left.node = joinNodes(left.node, right.node, n.Outer, on)
+	left.node = joinNodes(left.node, right.node, n.Outer(), on)
 	return left
 }
 
@@ -194,7 +198,7 @@ func (c *correlation) fullJoin(n *logical.Node, left, right pulled) pulled {
 	left = c.withDomain(left).padded()
 	right = c.withDomain(right).padded()
 	values, on := c.pair(n, left, right)
-	both := joinNodes(left.node, right.node, n.Outer, on)
+	both := joinNodes(left.node, right.node, n.Outer(), on)
 	columns := both.Columns()
 	for i, e := range right.shifted(left.node.Width()).domain {
 		columns = append(columns, logical.Relabel(logical.Apply("coalesce", left.domain[i], e), e.Type))

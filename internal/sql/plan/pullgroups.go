@@ -101,25 +101,25 @@ func (c *correlation) distinct(p pulled) pulled {
 	if len(keys) == 0 {
 		keys = append(keys, logical.True())
 	}
-	return c.rekeyed(p, logical.Node{Op: logical.Aggregate, Keys: len(keys), Label: subqueryLabel}.With(p.node.Select(keys)), 0)
+	return c.rekeyed(p, logical.New(logical.Aggregate{Keys: len(keys), Label: subqueryLabel}, p.node.Select(keys)), 0)
 }
 
 // aggregate also groups by p's keys.
-func (c *correlation) aggregate(n *logical.Node, p pulled) pulled {
+func (c *correlation) aggregate(op logical.Aggregate, p pulled) pulled {
 	p = c.keyed(p, logical.Range(len(p.values)))
 	keys := c.keys(p)
-	grouped := *n
+	grouped := op
 	grouped.Keys += len(keys)
-	grouped.Calls = logical.Map(n.Calls, proto.CloneOf)
+	grouped.Calls = logical.Map(op.Calls, proto.CloneOf)
 	for _, call := range grouped.Calls {
 		if call.Column != nil {
 			*call.Column += uint32(len(keys))
 		}
 	}
-	p = c.rekeyed(p, grouped.With(p.node.Select(slices.Concat(keys, p.values))), 0)
+	p = c.rekeyed(p, logical.New(grouped, p.node.Select(slices.Concat(keys, p.values))), 0)
 	p.values = p.node.Columns()[len(keys):]
-	p.hasDefault = n.Keys == 0 && p.isCorrelated()
-	for i, call := range n.Calls {
+	p.hasDefault = op.Keys == 0 && p.isCorrelated()
+	for i, call := range op.Calls {
 		if p.hasDefault && expr.AggregateName(call) == "count" {
 			p.values[i] = logical.Apply("coalesce", p.values[i], expr.Constant(value.Int(0), call.Type))
 		}
@@ -127,18 +127,18 @@ func (c *correlation) aggregate(n *logical.Node, p pulled) pulled {
 	return p
 }
 
-// top also partitions by p's keys.
-func (c *correlation) top(n *logical.Node, p pulled) pulled {
-	p = c.keyed(p, n.TopColumns())
+// partitions also partitions a top or a window by p's keys.
+func (c *correlation) partitions(op logical.Partitioned, p pulled) pulled {
+	p = c.keyed(p, op.Reads())
 	keys := c.keys(p)
 	width := p.node.Width()
 	columns := append(p.node.Columns(), keys...)
-	ranked := *n
-	ranked.RenumberTop(func(i int) int { return logical.Intern(&columns, p.values[i]) })
+	var further []*planv1.SortKey
 	for i, key := range keys {
-		ranked.Top.Partition = append(ranked.Top.Partition, &planv1.SortKey{Column: uint32(width + i), Type: key.Type})
+		further = append(further, &planv1.SortKey{Column: uint32(width + i), Type: key.Type})
 	}
-	result := c.rekeyed(p, ranked.With(p.node.Select(columns)), width)
+	op = op.Renumbered(func(i int) int { return logical.Intern(&columns, p.values[i]) }, further...)
+	result := c.rekeyed(p, logical.New(op, p.node.Select(columns)), width)
 	result.values = slices.Concat(p.values, result.node.Columns()[len(columns):])
 	return result
 }

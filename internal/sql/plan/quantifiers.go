@@ -37,7 +37,7 @@ func (o *outerRows) byExtremes(v invocation, onlyTruth bool) *planv1.Expr {
 	nulls := expr.PlannedAggregate("bool_or", v.Test.Type)
 	nulls.Column = new(uint32(1))
 	all.Calls = slices.Insert(all.Calls, 0, nulls)
-	results := o.onlyRow(v.over(all.With(in)))
+	results := o.onlyRow(v.over(logical.New(all, in)))
 	tests := logical.Map(results[1:], func(bound *planv1.Expr) *planv1.Expr { return withArguments(v.Test, left, bound) })
 	if onlyTruth {
 		return logical.Apply("or", tests...)
@@ -77,7 +77,8 @@ func (o *outerRows) anyNull(v invocation) *planv1.Expr {
 	}
 	outside := v.bindings().Fill(hasNull(0))[0]
 	if len(comparisons) == 1 {
-		inside := o.onlyRow(v.over(summary(v.Query.Select([]*planv1.Expr{hasNull(1)}), "bool_or")))[0] // null without rows
+		nulls := v.Query.Select([]*planv1.Expr{hasNull(1)})
+		inside := o.onlyRow(v.over(logical.New(summary(nulls, "bool_or"), nulls)))[0] // null without rows
 		return logical.Apply("and", logical.Apply("is not null", inside), logical.Apply("or", inside, outside))
 	}
 	inside := o.exists(v.over(v.Query.Where(hasNull(1), unknown)))

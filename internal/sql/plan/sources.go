@@ -72,17 +72,18 @@ func (b *builder) collect(all []*reading, n *logical.Node) []*reading {
 	for _, in := range n.Inputs {
 		all = b.collect(all, in)
 	}
-	if n.Op != logical.Scan {
+	scan, ok := n.Op.(logical.Scan)
+	if !ok {
 		return all
 	}
-	t := b.tables[n.Table]
+	t := b.tables[scan.Table]
 	if t == nil {
-		t = &reading{Table: n.Table, offset: n.Offset, generated: map[string]string{}}
-		b.tables[n.Table] = t
+		t = &reading{Table: scan.Table, offset: n.Offset, generated: map[string]string{}}
+		b.tables[scan.Table] = t
 		all = append(all, t)
 	}
-	t.columns = setOf(t.columns, ints(t.Key), logical.Used(t.values(n.Picks)...))
-	for _, i := range n.Picks {
+	t.columns = setOf(t.columns, ints(t.Key), logical.Used(t.values(scan.Picks)...))
+	for _, i := range scan.Picks {
 		if name := t.Columns[i].Name; t.Computed[i] != nil {
 			t.generated[name] = t.Generated[name]
 		}
@@ -110,10 +111,10 @@ func (t *reading) values(columns []int) []*planv1.Expr {
 }
 
 // edge returns a new edge with the columns of a scan.
-func (t *reading) edge(n *logical.Node) *planv1.Input {
+func (t *reading) edge(scan logical.Scan) *planv1.Input {
 	edge := &planv1.Input{Operator: t.operator, Relation: t.relation}
-	if !slices.Equal(n.Picks, t.columns) {
-		edge.Steps = append(edge.Steps, projection(logical.Renumber(t.values(n.Picks), t.columns.position)))
+	if !slices.Equal(scan.Picks, t.columns) {
+		edge.Steps = append(edge.Steps, projection(logical.Renumber(t.values(scan.Picks), t.columns.position)))
 	}
 	return edge
 }
@@ -145,9 +146,9 @@ func (t *reading) describe() (*planv1.Relation, error) {
 	}, nil
 }
 
-func valuesOf(n *logical.Node) *planv1.Operator {
-	r := &planv1.Relation{Name: "values", Values: logical.Map(n.Rows, func(row []*planv1.Expr) *planv1.Row { return &planv1.Row{Values: row} })}
-	for i, t := range n.Types {
+func valuesOf(op logical.Values, types []*planv1.Type) *planv1.Operator {
+	r := &planv1.Relation{Name: "values", Values: logical.Map(op.Rows, func(row []*planv1.Expr) *planv1.Row { return &planv1.Row{Values: row} })}
+	for i, t := range types {
 		r.Columns = append(r.Columns, &planv1.Column{Name: fmt.Sprint("column", i+1), Type: t})
 	}
 	source := &planv1.Source{Relations: []*planv1.Relation{r}, Bounded: true}

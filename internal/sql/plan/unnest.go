@@ -24,24 +24,22 @@ type unnester struct {
 	// bodies has the query of each subquery, without further subqueries.
 	bodies map[*logical.Subquery]*logical.Node
 	work   int
-	err    error
 }
 
-// unnest removes all subqueries from the queries of a script.
-func (r *rewriter) unnest(outputs []*logical.Output, subqueries *logical.Subqueries) error {
-	u := &unnester{rewriter: r, subqueries: subqueries, bodies: map[*logical.Subquery]*logical.Node{}}
-	for _, o := range outputs {
-		if o.Query.Any(hasSubqueries) {
-			o.Query = u.query(o.Query)
-		}
+// unnest removes all subqueries from a query.
+func (r *rewriter) unnest(n *logical.Node) *logical.Node {
+	if !n.Any(hasSubqueries) {
+		return n
 	}
-	return u.err
+	return r.subqueryRemover.query(n)
 }
 
 func hasSubqueries(n *logical.Node) bool { return slices.ContainsFunc(n.Exprs, logical.HasSubquery) }
 
 // query first moves each subquery, like any expression that may fail, to where it sees the fewest rows.
-func (u *unnester) query(n *logical.Node) *logical.Node { return u.node(u.push(u.lift(n), nil)) }
+func (u *unnester) query(n *logical.Node) *logical.Node {
+	return u.push(u.lift(n), nil).Transform(u.expand)
+}
 
 func (u *unnester) body(q *logical.Subquery) *logical.Node {
 	if u.bodies[q] == nil {
@@ -56,14 +54,12 @@ func (u *unnester) body(q *logical.Subquery) *logical.Node {
 
 // withoutColumns returns a node that has a row exactly if n has one.
 func withoutColumns(n *logical.Node) *logical.Node {
-	if n.Op == logical.Project || n.Op == logical.Top && n.Top.Offset == 0 || n.Op == logical.Aggregate && n.Keys > 0 {
+	top, isTop := n.Op.(logical.Top)
+	grouping, _ := n.Op.(logical.Aggregate)
+	if logical.Is[logical.Project](n) || logical.Is[logical.Window](n) || isTop && top.Offset == 0 || grouping.Keys > 0 {
 		return withoutColumns(n.Inputs[0])
 	}
 	return n.Select(nil)
-}
-
-func (u *unnester) node(n *logical.Node) *logical.Node {
-	return u.expand(n.With(logical.Map(n.Inputs, u.node)...))
 }
 
 // expand removes the subqueries of a node whose inputs have none.
@@ -71,7 +67,7 @@ func (u *unnester) expand(n *logical.Node) *logical.Node {
 	if !hasSubqueries(n) {
 		return n
 	}
-	switch n.Op {
+	switch n.Op.(type) {
 	case logical.Filter:
 		return u.filter(n.Inputs[0], n.Exprs)
 	case logical.Project:
@@ -82,6 +78,8 @@ func (u *unnester) expand(n *logical.Node) *logical.Node {
 		return u.join(n)
 	case logical.Lateral:
 		return u.lateral(n)
+	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Top, logical.Window, logical.Union, logical.Shared,
+		logical.Named, logical.Hop, logical.Sessions, logical.Clock:
 	}
 	return u.refuse(n, refusal.Unsupported(n.Offset, "a subquery in this place", "compute it in a derived table"))
 }
@@ -98,7 +96,7 @@ func (u *unnester) filter(in *logical.Node, conditions []*planv1.Expr) *logical.
 // refuse notes an error, and returns a substitute for n.
 func (u *unnester) refuse(n *logical.Node, err error) *logical.Node {
 	u.err = cmp.Or(u.err, err)
-	return &logical.Node{Op: logical.Values, Types: n.Types}
+	return &logical.Node{Op: logical.Values{}, Types: n.Types}
 }
 
 // counted returns n, unless the script has become too large.

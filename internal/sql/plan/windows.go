@@ -12,27 +12,28 @@ import (
 
 // unlimitedAsWindow turns a rank that has got no limit into an ordinary window function.
 func unlimitedAsWindow(n *logical.Node) *logical.Node {
-	if !n.Top.EmitsRank || n.Top.Limit != nil {
+	top, ok := n.Op.(logical.Top)
+	if !ok || !top.EmitsRank || top.Limit != nil {
 		return n
 	}
-	w := logical.Node{Op: logical.Top, Top: &planv1.Top{Partition: n.Top.Partition, Order: n.Top.Order}}
+	w := logical.Window{Partition: top.Partition, Order: top.Order}
 	for function, ranking := range logical.Rankings {
-		if ranking == n.Top.Ranking {
-			w.Windows = []*planv1.WindowCall{{Function: function, Type: n.Types[n.Width()-1]}}
+		if ranking == top.Ranking {
+			w.Calls = []*planv1.WindowCall{{Function: function, Type: n.Types[n.Width()-1]}}
 		}
 	}
-	return w.With(n.Inputs...)
+	return logical.New(w, n.Inputs...)
 }
 
 // timeWindow lets event time end the partitions of a window and, if the window streams, its rows (rule Q18).
-func (f *facts) timeWindow(n *logical.Node, in *facts, final bool) {
-	copy(f.times, f.expireBy(n.Inputs[0], in.times, sortColumns(n.Top.Partition), final))
-	ahead := !every(n.Windows, looksBack)
-	if len(n.Top.Order) == 0 || ahead && f.expiry != nil { // the end of a partition also completes its last rows
+func (f *facts) timeWindow(n *logical.Node, op logical.Window, in *facts, final bool) {
+	copy(f.times, f.expireBy(n.Inputs[0], in.times, logical.SortColumns(op.Partition), final))
+	ahead := !every(op.Calls, looksBack)
+	if len(op.Order) == 0 || ahead && f.expiry != nil { // the end of a partition also completes its last rows
 		return
 	}
-	first := n.Top.Order[0]
-	if !every(n.Windows, func(c *planv1.WindowCall) bool { return hasBoundedReach(c, first.Type) }) {
+	first := op.Order[0]
+	if !every(op.Calls, func(c *planv1.WindowCall) bool { return hasBoundedReach(c, first.Type) }) {
 		return
 	}
 	at := int(first.Column)
@@ -40,7 +41,7 @@ func (f *facts) timeWindow(n *logical.Node, in *facts, final bool) {
 		return
 	}
 	end := cmp.Or(f.expiry.GetHorizons()...)
-	if floor := frameFloor(n.Windows, in.times[at].floor); end == nil && floor != nil {
+	if floor := frameFloor(op.Calls, in.times[at].floor); end == nil && floor != nil {
 		end = &planv1.Horizon{Floor: floor, Time: n.Column(at)}
 	}
 	f.streams = true
@@ -94,10 +95,9 @@ func frameFloor(calls []*planv1.WindowCall, floor *planv1.Expr) (earliest *planv
 
 func (d *described) window(w *planv1.Window, in side) {
 	calls := logical.Map(w.Calls, func(c *planv1.WindowCall) string {
-		name := cmp.Or(expr.AggregateName(c.Aggregate), strings.ToLower(strings.TrimPrefix(c.Function.String(), "WINDOW_FUNCTION_")))
-		return shorten(name+"("+list(operands(c.Arguments, in.columns))+")", maxName)
+		return shorten(logical.WindowName(c)+"("+list(operands(c.Arguments, in.columns))+")", maxName)
 	})
-	d.key = list(pick(in.columns, sortColumns(w.Partition)))
+	d.key = list(pick(in.columns, logical.SortColumns(w.Partition)))
 	d.summary = list(calls) + " OVER (" + strings.TrimSpace(clause("PARTITION BY ", d.key)+orderBy(w.Order, in.columns)) + ")"
 	d.columns = [][]string{slices.Concat(in.columns, calls)}
 	switch {
