@@ -1418,6 +1418,7 @@ type Step struct {
 	//	*Step_Project
 	//	*Step_Repeat
 	//	*Step_Hop
+	//	*Step_Expand
 	Kind          isStep_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1496,6 +1497,15 @@ func (x *Step) GetHop() *Hop {
 	return nil
 }
 
+func (x *Step) GetExpand() *Expand {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_Expand); ok {
+			return x.Expand
+		}
+	}
+	return nil
+}
+
 type isStep_Kind interface {
 	isStep_Kind()
 }
@@ -1518,6 +1528,10 @@ type Step_Hop struct {
 	Hop *Hop `protobuf:"bytes,25,opt,name=hop,proto3,oneof"`
 }
 
+type Step_Expand struct {
+	Expand *Expand `protobuf:"bytes,50,opt,name=expand,proto3,oneof"`
+}
+
 func (*Step_Filter) isStep_Kind() {}
 
 func (*Step_Project) isStep_Kind() {}
@@ -1525,6 +1539,72 @@ func (*Step_Project) isStep_Kind() {}
 func (*Step_Repeat) isStep_Kind() {}
 
 func (*Step_Hop) isStep_Kind() {}
+
+func (*Step_Expand) isStep_Kind() {}
+
+// Expand emits a row once for each result of some functions that return rows, with a further column for each call. The calls advance
+// together, and one that has ended gives nulls.
+type Expand struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Calls []*Expr                `protobuf:"bytes,1,rep,name=calls,proto3" json:"calls,omitempty"`
+	// If set, a last column of the type bigint counts the results from 1.
+	Ordinality bool `protobuf:"varint,2,opt,name=ordinality,proto3" json:"ordinality,omitempty"`
+	// If set, a row without results is emitted once, with nulls.
+	Outer         bool `protobuf:"varint,3,opt,name=outer,proto3" json:"outer,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Expand) Reset() {
+	*x = Expand{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Expand) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Expand) ProtoMessage() {}
+
+func (x *Expand) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Expand.ProtoReflect.Descriptor instead.
+func (*Expand) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Expand) GetCalls() []*Expr {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+func (x *Expand) GetOrdinality() bool {
+	if x != nil {
+		return x.Ordinality
+	}
+	return false
+}
+
+func (x *Expand) GetOuter() bool {
+	if x != nil {
+		return x.Outer
+	}
+	return false
+}
 
 type Row struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1535,7 +1615,7 @@ type Row struct {
 
 func (x *Row) Reset() {
 	*x = Row{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[10]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1547,7 +1627,7 @@ func (x *Row) String() string {
 func (*Row) ProtoMessage() {}
 
 func (x *Row) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[10]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1560,7 +1640,7 @@ func (x *Row) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Row.ProtoReflect.Descriptor instead.
 func (*Row) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Row) GetValues() []*Expr {
@@ -1583,7 +1663,7 @@ type Connector struct {
 
 func (x *Connector) Reset() {
 	*x = Connector{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[11]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1595,7 +1675,7 @@ func (x *Connector) String() string {
 func (*Connector) ProtoMessage() {}
 
 func (x *Connector) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[11]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1608,7 +1688,7 @@ func (x *Connector) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Connector.ProtoReflect.Descriptor instead.
 func (*Connector) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Connector) GetName() string {
@@ -1653,7 +1733,7 @@ type Source struct {
 
 func (x *Source) Reset() {
 	*x = Source{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[12]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1665,7 +1745,7 @@ func (x *Source) String() string {
 func (*Source) ProtoMessage() {}
 
 func (x *Source) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[12]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1678,7 +1758,7 @@ func (x *Source) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Source.ProtoReflect.Descriptor instead.
 func (*Source) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Source) GetConnector() *Connector {
@@ -1755,7 +1835,7 @@ type Recomputation struct {
 
 func (x *Recomputation) Reset() {
 	*x = Recomputation{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1767,7 +1847,7 @@ func (x *Recomputation) String() string {
 func (*Recomputation) ProtoMessage() {}
 
 func (x *Recomputation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[13]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1780,7 +1860,7 @@ func (x *Recomputation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Recomputation.ProtoReflect.Descriptor instead.
 func (*Recomputation) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Recomputation) GetQueries() []*Query {
@@ -1829,7 +1909,7 @@ type Query struct {
 
 func (x *Query) Reset() {
 	*x = Query{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1841,7 +1921,7 @@ func (x *Query) String() string {
 func (*Query) ProtoMessage() {}
 
 func (x *Query) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[14]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1854,7 +1934,7 @@ func (x *Query) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Query.ProtoReflect.Descriptor instead.
 func (*Query) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Query) GetText() string {
@@ -1902,7 +1982,7 @@ type Assumptions struct {
 
 func (x *Assumptions) Reset() {
 	*x = Assumptions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1914,7 +1994,7 @@ func (x *Assumptions) String() string {
 func (*Assumptions) ProtoMessage() {}
 
 func (x *Assumptions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[15]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1927,7 +2007,7 @@ func (x *Assumptions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assumptions.ProtoReflect.Descriptor instead.
 func (*Assumptions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Assumptions) GetUses() []*Use {
@@ -1951,7 +2031,7 @@ type Use struct {
 
 func (x *Use) Reset() {
 	*x = Use{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1963,7 +2043,7 @@ func (x *Use) String() string {
 func (*Use) ProtoMessage() {}
 
 func (x *Use) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[16]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1976,7 +2056,7 @@ func (x *Use) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Use.ProtoReflect.Descriptor instead.
 func (*Use) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Use) GetKind() UseKind {
@@ -2022,14 +2102,18 @@ type Relation struct {
 	// Set for a table of PostgreSQL without a key and without REPLICA IDENTITY FULL, which is declared to have only inserts.
 	InsertsOnly bool `protobuf:"varint,7,opt,name=inserts_only,json=insertsOnly,proto3" json:"inserts_only,omitempty"`
 	// The generated columns that the plan computes itself, each with the expression that the catalog gave.
-	Generated     map[string]string `protobuf:"bytes,8,rep,name=generated,proto3" json:"generated,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Generated map[string]string `protobuf:"bytes,8,rep,name=generated,proto3" json:"generated,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The relation has only a table's own rows. These are the quoted names, with their schemas, of the tables that inherit directly from it.
+	Children []string `protobuf:"bytes,50,rep,name=children,proto3" json:"children,omitempty"`
+	// Set if all queries read the table with ONLY, so that its children do not matter.
+	Only          bool `protobuf:"varint,51,opt,name=only,proto3" json:"only,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Relation) Reset() {
 	*x = Relation{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2041,7 +2125,7 @@ func (x *Relation) String() string {
 func (*Relation) ProtoMessage() {}
 
 func (x *Relation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2054,7 +2138,7 @@ func (x *Relation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relation.ProtoReflect.Descriptor instead.
 func (*Relation) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Relation) GetSchema() string {
@@ -2113,6 +2197,20 @@ func (x *Relation) GetGenerated() map[string]string {
 	return nil
 }
 
+func (x *Relation) GetChildren() []string {
+	if x != nil {
+		return x.Children
+	}
+	return nil
+}
+
+func (x *Relation) GetOnly() bool {
+	if x != nil {
+		return x.Only
+	}
+	return false
+}
+
 // Table keeps the rows of a changing relation, and turns its changes into weights. For PostgreSQL it must be single.
 type Table struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2122,7 +2220,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2134,7 +2232,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2147,7 +2245,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
 }
 
 // Join emits the columns of the left row, and then those of the right row. Without keys it must be single.
@@ -2165,7 +2263,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2275,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2288,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Join) GetLeft() *JoinSide {
@@ -2234,7 +2332,7 @@ type JoinSide struct {
 
 func (x *JoinSide) Reset() {
 	*x = JoinSide{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2246,7 +2344,7 @@ func (x *JoinSide) String() string {
 func (*JoinSide) ProtoMessage() {}
 
 func (x *JoinSide) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2259,7 +2357,7 @@ func (x *JoinSide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinSide.ProtoReflect.Descriptor instead.
 func (*JoinSide) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JoinSide) GetWidth() uint32 {
@@ -2293,7 +2391,7 @@ type Lookup struct {
 
 func (x *Lookup) Reset() {
 	*x = Lookup{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2305,7 +2403,7 @@ func (x *Lookup) String() string {
 func (*Lookup) ProtoMessage() {}
 
 func (x *Lookup) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2318,7 +2416,7 @@ func (x *Lookup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lookup.ProtoReflect.Descriptor instead.
 func (*Lookup) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Lookup) GetJoin() *Join {
@@ -2340,7 +2438,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2352,7 +2450,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2365,7 +2463,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Aggregate) GetKeys() []*Type {
@@ -2399,7 +2497,7 @@ type AggregateCall struct {
 
 func (x *AggregateCall) Reset() {
 	*x = AggregateCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2411,7 +2509,7 @@ func (x *AggregateCall) String() string {
 func (*AggregateCall) ProtoMessage() {}
 
 func (x *AggregateCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2424,7 +2522,7 @@ func (x *AggregateCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateCall.ProtoReflect.Descriptor instead.
 func (*AggregateCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *AggregateCall) GetFunction() uint32 {
@@ -2481,7 +2579,7 @@ type SortKey struct {
 
 func (x *SortKey) Reset() {
 	*x = SortKey{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2493,7 +2591,7 @@ func (x *SortKey) String() string {
 func (*SortKey) ProtoMessage() {}
 
 func (x *SortKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2506,7 +2604,7 @@ func (x *SortKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SortKey.ProtoReflect.Descriptor instead.
 func (*SortKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SortKey) GetColumn() uint32 {
@@ -2558,7 +2656,7 @@ type Top struct {
 
 func (x *Top) Reset() {
 	*x = Top{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2570,7 +2668,7 @@ func (x *Top) String() string {
 func (*Top) ProtoMessage() {}
 
 func (x *Top) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2583,7 +2681,7 @@ func (x *Top) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Top.ProtoReflect.Descriptor instead.
 func (*Top) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Top) GetPartition() []*SortKey {
@@ -2657,7 +2755,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2669,7 +2767,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2682,7 +2780,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Window) GetPartition() []*SortKey {
@@ -2729,7 +2827,7 @@ type WindowCall struct {
 
 func (x *WindowCall) Reset() {
 	*x = WindowCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2741,7 +2839,7 @@ func (x *WindowCall) String() string {
 func (*WindowCall) ProtoMessage() {}
 
 func (x *WindowCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2754,7 +2852,7 @@ func (x *WindowCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowCall.ProtoReflect.Descriptor instead.
 func (*WindowCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *WindowCall) GetFunction() WindowFunction {
@@ -2809,7 +2907,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2821,7 +2919,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2834,7 +2932,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Frame) GetRows() bool {
@@ -2887,7 +2985,7 @@ type FrameBound struct {
 
 func (x *FrameBound) Reset() {
 	*x = FrameBound{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2899,7 +2997,7 @@ func (x *FrameBound) String() string {
 func (*FrameBound) ProtoMessage() {}
 
 func (x *FrameBound) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2912,7 +3010,7 @@ func (x *FrameBound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameBound.ProtoReflect.Descriptor instead.
 func (*FrameBound) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *FrameBound) GetDistance() int64 {
@@ -2948,7 +3046,7 @@ type EventTime struct {
 
 func (x *EventTime) Reset() {
 	*x = EventTime{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2960,7 +3058,7 @@ func (x *EventTime) String() string {
 func (*EventTime) ProtoMessage() {}
 
 func (x *EventTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2973,7 +3071,7 @@ func (x *EventTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventTime.ProtoReflect.Descriptor instead.
 func (*EventTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *EventTime) GetTime() *Expr {
@@ -3003,7 +3101,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3015,7 +3113,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3028,7 +3126,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Expiry) GetHorizons() []*Horizon {
@@ -3063,7 +3161,7 @@ type Horizon struct {
 
 func (x *Horizon) Reset() {
 	*x = Horizon{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3075,7 +3173,7 @@ func (x *Horizon) String() string {
 func (*Horizon) ProtoMessage() {}
 
 func (x *Horizon) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3088,7 +3186,7 @@ func (x *Horizon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Horizon.ProtoReflect.Descriptor instead.
 func (*Horizon) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Horizon) GetFloor() *Expr {
@@ -3144,7 +3242,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3156,7 +3254,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3169,7 +3267,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Hop) GetSlide() int64 {
@@ -3200,7 +3298,7 @@ type Sessions struct {
 
 func (x *Sessions) Reset() {
 	*x = Sessions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3310,7 @@ func (x *Sessions) String() string {
 func (*Sessions) ProtoMessage() {}
 
 func (x *Sessions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3323,7 @@ func (x *Sessions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sessions.ProtoReflect.Descriptor instead.
 func (*Sessions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Sessions) GetAggregate() *Aggregate {
@@ -3253,15 +3351,17 @@ func (x *Sessions) GetGrouped() bool {
 type Clock struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// An expression over the value of each comparison's `threshold`, followed by the row.
-	Condition     *Expr              `protobuf:"bytes,1,opt,name=condition,proto3" json:"condition,omitempty"`
-	Comparisons   []*ClockComparison `protobuf:"bytes,2,rep,name=comparisons,proto3" json:"comparisons,omitempty"`
+	Condition   *Expr              `protobuf:"bytes,1,opt,name=condition,proto3" json:"condition,omitempty"`
+	Comparisons []*ClockComparison `protobuf:"bytes,2,rep,name=comparisons,proto3" json:"comparisons,omitempty"`
+	// If there are values, the operator ignores the rows of its input, and has one row with these expressions. Their column 0 is now().
+	Values        []*Expr `protobuf:"bytes,50,rep,name=values,proto3" json:"values,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Clock) Reset() {
 	*x = Clock{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3273,7 +3373,7 @@ func (x *Clock) String() string {
 func (*Clock) ProtoMessage() {}
 
 func (x *Clock) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3286,7 +3386,7 @@ func (x *Clock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Clock.ProtoReflect.Descriptor instead.
 func (*Clock) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Clock) GetCondition() *Expr {
@@ -3299,6 +3399,13 @@ func (x *Clock) GetCondition() *Expr {
 func (x *Clock) GetComparisons() []*ClockComparison {
 	if x != nil {
 		return x.Comparisons
+	}
+	return nil
+}
+
+func (x *Clock) GetValues() []*Expr {
+	if x != nil {
+		return x.Values
 	}
 	return nil
 }
@@ -3316,7 +3423,7 @@ type ClockComparison struct {
 
 func (x *ClockComparison) Reset() {
 	*x = ClockComparison{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3328,7 +3435,7 @@ func (x *ClockComparison) String() string {
 func (*ClockComparison) ProtoMessage() {}
 
 func (x *ClockComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3341,7 +3448,7 @@ func (x *ClockComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockComparison.ProtoReflect.Descriptor instead.
 func (*ClockComparison) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ClockComparison) GetTime() *Expr {
@@ -3373,7 +3480,7 @@ type Gate struct {
 
 func (x *Gate) Reset() {
 	*x = Gate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3385,7 +3492,7 @@ func (x *Gate) String() string {
 func (*Gate) ProtoMessage() {}
 
 func (x *Gate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3398,7 +3505,7 @@ func (x *Gate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gate.ProtoReflect.Descriptor instead.
 func (*Gate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Gate) GetConnector() *Connector {
@@ -3453,7 +3560,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3465,7 +3572,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3478,7 +3585,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Result) GetSchema() string {
@@ -3611,13 +3718,20 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\boperator\x18\x01 \x01(\rR\boperator\x12\x1a\n" +
 	"\brelation\x18\x02 \x01(\rR\brelation\x12,\n" +
 	"\x05steps\x18\x03 \x03(\v2\x16.holdfast.plan.v1.StepR\x05steps\x12\x12\n" +
-	"\x04side\x18\x04 \x01(\rR\x04side\"\xd0\x01\n" +
+	"\x04side\x18\x04 \x01(\rR\x04side\"\x84\x02\n" +
 	"\x04Step\x120\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprH\x00R\x06filter\x121\n" +
 	"\aproject\x18\x02 \x01(\v2\x15.holdfast.plan.v1.RowH\x00R\aproject\x120\n" +
 	"\x06repeat\x18\x03 \x01(\v2\x16.holdfast.plan.v1.ExprH\x00R\x06repeat\x12)\n" +
-	"\x03hop\x18\x19 \x01(\v2\x15.holdfast.plan.v1.HopH\x00R\x03hopB\x06\n" +
-	"\x04kind\"5\n" +
+	"\x03hop\x18\x19 \x01(\v2\x15.holdfast.plan.v1.HopH\x00R\x03hop\x122\n" +
+	"\x06expand\x182 \x01(\v2\x18.holdfast.plan.v1.ExpandH\x00R\x06expandB\x06\n" +
+	"\x04kind\"l\n" +
+	"\x06Expand\x12,\n" +
+	"\x05calls\x18\x01 \x03(\v2\x16.holdfast.plan.v1.ExprR\x05calls\x12\x1e\n" +
+	"\n" +
+	"ordinality\x18\x02 \x01(\bR\n" +
+	"ordinality\x12\x14\n" +
+	"\x05outer\x18\x03 \x01(\bR\x05outer\"5\n" +
 	"\x03Row\x12.\n" +
 	"\x06values\x18\x01 \x03(\v2\x16.holdfast.plan.v1.ExprR\x06values\"\xc3\x01\n" +
 	"\tConnector\x12\x12\n" +
@@ -3663,7 +3777,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.plan.v1.UseKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
 	"\x05types\x18\x03 \x03(\v2\x16.holdfast.plan.v1.TypeR\x05types\x12\x1a\n" +
-	"\brelation\x18\x04 \x01(\tR\brelation\"\xef\x02\n" +
+	"\brelation\x18\x04 \x01(\tR\brelation\"\x9f\x03\n" +
 	"\bRelation\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -3672,7 +3786,9 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\achanges\x18\x05 \x01(\bR\achanges\x12-\n" +
 	"\x06values\x18\x06 \x03(\v2\x15.holdfast.plan.v1.RowR\x06values\x12!\n" +
 	"\finserts_only\x18\a \x01(\bR\vinsertsOnly\x12G\n" +
-	"\tgenerated\x18\b \x03(\v2).holdfast.plan.v1.Relation.GeneratedEntryR\tgenerated\x1a<\n" +
+	"\tgenerated\x18\b \x03(\v2).holdfast.plan.v1.Relation.GeneratedEntryR\tgenerated\x12\x1a\n" +
+	"\bchildren\x182 \x03(\tR\bchildren\x12\x12\n" +
+	"\x04only\x183 \x01(\bR\x04only\x1a<\n" +
 	"\x0eGeneratedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\a\n" +
@@ -3762,10 +3878,11 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\bSessions\x129\n" +
 	"\taggregate\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.AggregateR\taggregate\x12\x10\n" +
 	"\x03gap\x18\x02 \x01(\x03R\x03gap\x12\x18\n" +
-	"\agrouped\x18\x03 \x01(\bR\agrouped\"\x82\x01\n" +
+	"\agrouped\x18\x03 \x01(\bR\agrouped\"\xb2\x01\n" +
 	"\x05Clock\x124\n" +
 	"\tcondition\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprR\tcondition\x12C\n" +
-	"\vcomparisons\x18\x02 \x03(\v2!.holdfast.plan.v1.ClockComparisonR\vcomparisons\"s\n" +
+	"\vcomparisons\x18\x02 \x03(\v2!.holdfast.plan.v1.ClockComparisonR\vcomparisons\x12.\n" +
+	"\x06values\x182 \x03(\v2\x16.holdfast.plan.v1.ExprR\x06values\"s\n" +
 	"\x0fClockComparison\x12*\n" +
 	"\x04time\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprR\x04time\x124\n" +
 	"\tthreshold\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\tthreshold\"\xc5\x01\n" +
@@ -3870,7 +3987,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),               // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
@@ -3888,39 +4005,40 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*Operator)(nil),        // 13: holdfast.plan.v1.Operator
 	(*Input)(nil),           // 14: holdfast.plan.v1.Input
 	(*Step)(nil),            // 15: holdfast.plan.v1.Step
-	(*Row)(nil),             // 16: holdfast.plan.v1.Row
-	(*Connector)(nil),       // 17: holdfast.plan.v1.Connector
-	(*Source)(nil),          // 18: holdfast.plan.v1.Source
-	(*Recomputation)(nil),   // 19: holdfast.plan.v1.Recomputation
-	(*Query)(nil),           // 20: holdfast.plan.v1.Query
-	(*Assumptions)(nil),     // 21: holdfast.plan.v1.Assumptions
-	(*Use)(nil),             // 22: holdfast.plan.v1.Use
-	(*Relation)(nil),        // 23: holdfast.plan.v1.Relation
-	(*Table)(nil),           // 24: holdfast.plan.v1.Table
-	(*Join)(nil),            // 25: holdfast.plan.v1.Join
-	(*JoinSide)(nil),        // 26: holdfast.plan.v1.JoinSide
-	(*Lookup)(nil),          // 27: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),       // 28: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),   // 29: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),         // 30: holdfast.plan.v1.SortKey
-	(*Top)(nil),             // 31: holdfast.plan.v1.Top
-	(*Window)(nil),          // 32: holdfast.plan.v1.Window
-	(*WindowCall)(nil),      // 33: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),           // 34: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),      // 35: holdfast.plan.v1.FrameBound
-	(*EventTime)(nil),       // 36: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),          // 37: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),         // 38: holdfast.plan.v1.Horizon
-	(*Hop)(nil),             // 39: holdfast.plan.v1.Hop
-	(*Sessions)(nil),        // 40: holdfast.plan.v1.Sessions
-	(*Clock)(nil),           // 41: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil), // 42: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),            // 43: holdfast.plan.v1.Gate
-	(*Result)(nil),          // 44: holdfast.plan.v1.Result
-	nil,                     // 45: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 46: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 47: holdfast.plan.v1.Recomputation.SettingsEntry
-	nil,                     // 48: holdfast.plan.v1.Relation.GeneratedEntry
+	(*Expand)(nil),          // 16: holdfast.plan.v1.Expand
+	(*Row)(nil),             // 17: holdfast.plan.v1.Row
+	(*Connector)(nil),       // 18: holdfast.plan.v1.Connector
+	(*Source)(nil),          // 19: holdfast.plan.v1.Source
+	(*Recomputation)(nil),   // 20: holdfast.plan.v1.Recomputation
+	(*Query)(nil),           // 21: holdfast.plan.v1.Query
+	(*Assumptions)(nil),     // 22: holdfast.plan.v1.Assumptions
+	(*Use)(nil),             // 23: holdfast.plan.v1.Use
+	(*Relation)(nil),        // 24: holdfast.plan.v1.Relation
+	(*Table)(nil),           // 25: holdfast.plan.v1.Table
+	(*Join)(nil),            // 26: holdfast.plan.v1.Join
+	(*JoinSide)(nil),        // 27: holdfast.plan.v1.JoinSide
+	(*Lookup)(nil),          // 28: holdfast.plan.v1.Lookup
+	(*Aggregate)(nil),       // 29: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),   // 30: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),         // 31: holdfast.plan.v1.SortKey
+	(*Top)(nil),             // 32: holdfast.plan.v1.Top
+	(*Window)(nil),          // 33: holdfast.plan.v1.Window
+	(*WindowCall)(nil),      // 34: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),           // 35: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),      // 36: holdfast.plan.v1.FrameBound
+	(*EventTime)(nil),       // 37: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),          // 38: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),         // 39: holdfast.plan.v1.Horizon
+	(*Hop)(nil),             // 40: holdfast.plan.v1.Hop
+	(*Sessions)(nil),        // 41: holdfast.plan.v1.Sessions
+	(*Clock)(nil),           // 42: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil), // 43: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),            // 44: holdfast.plan.v1.Gate
+	(*Result)(nil),          // 45: holdfast.plan.v1.Result
+	nil,                     // 46: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                     // 47: holdfast.plan.v1.Source.ViewsEntry
+	nil,                     // 48: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                     // 49: holdfast.plan.v1.Relation.GeneratedEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	13, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -3935,87 +4053,90 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	10, // 9: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
 	9,  // 10: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
 	14, // 11: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	37, // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
-	18, // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
-	24, // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
-	25, // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	28, // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	31, // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
-	27, // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	43, // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	40, // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	41, // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	32, // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	38, // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	19, // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
+	25, // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
+	26, // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
+	29, // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	32, // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	28, // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
+	44, // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	41, // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	42, // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	33, // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
 	15, // 23: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
 	10, // 24: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	16, // 25: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	17, // 25: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
 	10, // 26: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	39, // 27: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	10, // 28: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	45, // 29: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	17, // 30: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 31: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	23, // 32: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	46, // 33: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	36, // 34: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	21, // 35: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	19, // 36: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	20, // 37: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
-	23, // 38: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
-	47, // 39: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
-	22, // 40: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	2,  // 41: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,  // 42: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12, // 43: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	16, // 44: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	48, // 45: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	26, // 46: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	26, // 47: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10, // 48: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10, // 49: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	25, // 50: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,  // 51: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	29, // 52: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,  // 53: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,  // 54: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	30, // 55: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,  // 56: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	30, // 57: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	30, // 58: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,  // 59: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,  // 60: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	30, // 61: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	30, // 62: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	33, // 63: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,  // 64: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	29, // 65: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10, // 66: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,  // 67: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	34, // 68: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	35, // 69: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	35, // 70: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10, // 71: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10, // 72: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	10, // 73: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	38, // 74: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10, // 75: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10, // 76: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10, // 77: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	28, // 78: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10, // 79: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	42, // 80: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10, // 81: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10, // 82: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	17, // 83: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 84: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	44, // 85: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12, // 86: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	30, // 87: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	88, // [88:88] is the sub-list for method output_type
-	88, // [88:88] is the sub-list for method input_type
-	88, // [88:88] is the sub-list for extension type_name
-	88, // [88:88] is the sub-list for extension extendee
-	0,  // [0:88] is the sub-list for field type_name
+	40, // 27: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	16, // 28: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
+	10, // 29: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
+	10, // 30: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	46, // 31: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	18, // 32: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 33: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
+	24, // 34: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	47, // 35: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	37, // 36: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	22, // 37: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	20, // 38: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	21, // 39: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
+	24, // 40: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
+	48, // 41: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	23, // 42: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	2,  // 43: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,  // 44: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12, // 45: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	17, // 46: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	49, // 47: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	27, // 48: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	27, // 49: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10, // 50: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10, // 51: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	26, // 52: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,  // 53: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	30, // 54: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,  // 55: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,  // 56: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	31, // 57: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,  // 58: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	31, // 59: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	31, // 60: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,  // 61: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,  // 62: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	31, // 63: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	31, // 64: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	34, // 65: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,  // 66: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	30, // 67: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10, // 68: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,  // 69: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	35, // 70: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	36, // 71: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	36, // 72: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10, // 73: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10, // 74: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	10, // 75: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	39, // 76: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10, // 77: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10, // 78: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10, // 79: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	29, // 80: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10, // 81: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	43, // 82: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10, // 83: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
+	10, // 84: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10, // 85: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	18, // 86: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,  // 87: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	45, // 88: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12, // 89: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	31, // 90: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	91, // [91:91] is the sub-list for method output_type
+	91, // [91:91] is the sub-list for method input_type
+	91, // [91:91] is the sub-list for extension type_name
+	91, // [91:91] is the sub-list for extension extendee
+	0,  // [0:91] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -4046,16 +4167,17 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Step_Project)(nil),
 		(*Step_Repeat)(nil),
 		(*Step_Hop)(nil),
+		(*Step_Expand)(nil),
 	}
-	file_holdfast_plan_v1_plan_proto_msgTypes[23].OneofWrappers = []any{}
-	file_holdfast_plan_v1_plan_proto_msgTypes[25].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[24].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[26].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
