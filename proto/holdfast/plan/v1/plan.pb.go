@@ -1093,6 +1093,7 @@ type Operator struct {
 	//	*Operator_Sessions
 	//	*Operator_Clock
 	//	*Operator_Window
+	//	*Operator_Delegate
 	Kind          isOperator_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1274,6 +1275,15 @@ func (x *Operator) GetWindow() *Window {
 	return nil
 }
 
+func (x *Operator) GetDelegate() *Delegate {
+	if x != nil {
+		if x, ok := x.Kind.(*Operator_Delegate); ok {
+			return x.Delegate
+		}
+	}
+	return nil
+}
+
 type isOperator_Kind interface {
 	isOperator_Kind()
 }
@@ -1318,6 +1328,10 @@ type Operator_Window struct {
 	Window *Window `protobuf:"bytes,40,opt,name=window,proto3,oneof"`
 }
 
+type Operator_Delegate struct {
+	Delegate *Delegate `protobuf:"bytes,70,opt,name=delegate,proto3,oneof"`
+}
+
 func (*Operator_Source) isOperator_Kind() {}
 
 func (*Operator_Table) isOperator_Kind() {}
@@ -1337,6 +1351,8 @@ func (*Operator_Sessions) isOperator_Kind() {}
 func (*Operator_Clock) isOperator_Kind() {}
 
 func (*Operator_Window) isOperator_Kind() {}
+
+func (*Operator_Delegate) isOperator_Kind() {}
 
 // Input is an edge, with the stateless steps that its sender runs.
 type Input struct {
@@ -1976,6 +1992,7 @@ func (x *Query) GetReasons() []string {
 type Assumptions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uses          []*Use                 `protobuf:"bytes,1,rep,name=uses,proto3" json:"uses,omitempty"`
+	Definitions   []*Definition          `protobuf:"bytes,70,rep,name=definitions,proto3" json:"definitions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2017,6 +2034,85 @@ func (x *Assumptions) GetUses() []*Use {
 	return nil
 }
 
+func (x *Assumptions) GetDefinitions() []*Definition {
+	if x != nil {
+		return x.Definitions
+	}
+	return nil
+}
+
+// Definition stands for all that a database defines under one name, besides what is built in.
+type Definition struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// FUNCTION, OPERATOR, TYPE, COLLATION or CAST. A type includes the casts to it. CAST has no name, and means the casts that need not be written.
+	Kind UseKind `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.plan.v1.UseKind" json:"kind,omitempty"`
+	// Empty means the search path, and "*" all schemas.
+	Schema string `protobuf:"bytes,2,opt,name=schema,proto3" json:"schema,omitempty"`
+	Name   string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
+	// A hash of the rows of the catalog, or empty if there are none.
+	Digest        string `protobuf:"bytes,4,opt,name=digest,proto3" json:"digest,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Definition) Reset() {
+	*x = Definition{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Definition) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Definition) ProtoMessage() {}
+
+func (x *Definition) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Definition.ProtoReflect.Descriptor instead.
+func (*Definition) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Definition) GetKind() UseKind {
+	if x != nil {
+		return x.Kind
+	}
+	return UseKind_USE_KIND_UNSPECIFIED
+}
+
+func (x *Definition) GetSchema() string {
+	if x != nil {
+		return x.Schema
+	}
+	return ""
+}
+
+func (x *Definition) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *Definition) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
 // Use is a name in a query, with the meaning that the plan has given it.
 type Use struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2031,7 +2127,7 @@ type Use struct {
 
 func (x *Use) Reset() {
 	*x = Use{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2043,7 +2139,7 @@ func (x *Use) String() string {
 func (*Use) ProtoMessage() {}
 
 func (x *Use) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[17]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2056,7 +2152,7 @@ func (x *Use) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Use.ProtoReflect.Descriptor instead.
 func (*Use) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Use) GetKind() UseKind {
@@ -2113,7 +2209,7 @@ type Relation struct {
 
 func (x *Relation) Reset() {
 	*x = Relation{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2125,7 +2221,7 @@ func (x *Relation) String() string {
 func (*Relation) ProtoMessage() {}
 
 func (x *Relation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[18]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2138,7 +2234,7 @@ func (x *Relation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Relation.ProtoReflect.Descriptor instead.
 func (*Relation) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Relation) GetSchema() string {
@@ -2220,7 +2316,7 @@ type Table struct {
 
 func (x *Table) Reset() {
 	*x = Table{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2232,7 +2328,7 @@ func (x *Table) String() string {
 func (*Table) ProtoMessage() {}
 
 func (x *Table) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[19]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2245,7 +2341,7 @@ func (x *Table) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Table.ProtoReflect.Descriptor instead.
 func (*Table) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
 }
 
 // Join emits the columns of the left row, and then those of the right row. Without keys it must be single.
@@ -2263,7 +2359,7 @@ type Join struct {
 
 func (x *Join) Reset() {
 	*x = Join{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2275,7 +2371,7 @@ func (x *Join) String() string {
 func (*Join) ProtoMessage() {}
 
 func (x *Join) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[20]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2288,7 +2384,7 @@ func (x *Join) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Join.ProtoReflect.Descriptor instead.
 func (*Join) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Join) GetLeft() *JoinSide {
@@ -2332,7 +2428,7 @@ type JoinSide struct {
 
 func (x *JoinSide) Reset() {
 	*x = JoinSide{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2344,7 +2440,7 @@ func (x *JoinSide) String() string {
 func (*JoinSide) ProtoMessage() {}
 
 func (x *JoinSide) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[21]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2357,7 +2453,7 @@ func (x *JoinSide) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JoinSide.ProtoReflect.Descriptor instead.
 func (*JoinSide) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *JoinSide) GetWidth() uint32 {
@@ -2391,7 +2487,7 @@ type Lookup struct {
 
 func (x *Lookup) Reset() {
 	*x = Lookup{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2403,7 +2499,7 @@ func (x *Lookup) String() string {
 func (*Lookup) ProtoMessage() {}
 
 func (x *Lookup) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[22]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2416,7 +2512,7 @@ func (x *Lookup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lookup.ProtoReflect.Descriptor instead.
 func (*Lookup) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Lookup) GetJoin() *Join {
@@ -2438,7 +2534,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2450,7 +2546,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[23]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2463,7 +2559,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Aggregate) GetKeys() []*Type {
@@ -2497,7 +2593,7 @@ type AggregateCall struct {
 
 func (x *AggregateCall) Reset() {
 	*x = AggregateCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2509,7 +2605,7 @@ func (x *AggregateCall) String() string {
 func (*AggregateCall) ProtoMessage() {}
 
 func (x *AggregateCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2522,7 +2618,7 @@ func (x *AggregateCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateCall.ProtoReflect.Descriptor instead.
 func (*AggregateCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AggregateCall) GetFunction() uint32 {
@@ -2579,7 +2675,7 @@ type SortKey struct {
 
 func (x *SortKey) Reset() {
 	*x = SortKey{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2591,7 +2687,7 @@ func (x *SortKey) String() string {
 func (*SortKey) ProtoMessage() {}
 
 func (x *SortKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2604,7 +2700,7 @@ func (x *SortKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SortKey.ProtoReflect.Descriptor instead.
 func (*SortKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *SortKey) GetColumn() uint32 {
@@ -2656,7 +2752,7 @@ type Top struct {
 
 func (x *Top) Reset() {
 	*x = Top{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2668,7 +2764,7 @@ func (x *Top) String() string {
 func (*Top) ProtoMessage() {}
 
 func (x *Top) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2681,7 +2777,7 @@ func (x *Top) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Top.ProtoReflect.Descriptor instead.
 func (*Top) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Top) GetPartition() []*SortKey {
@@ -2755,7 +2851,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2767,7 +2863,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2780,7 +2876,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Window) GetPartition() []*SortKey {
@@ -2827,7 +2923,7 @@ type WindowCall struct {
 
 func (x *WindowCall) Reset() {
 	*x = WindowCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2839,7 +2935,7 @@ func (x *WindowCall) String() string {
 func (*WindowCall) ProtoMessage() {}
 
 func (x *WindowCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2852,7 +2948,7 @@ func (x *WindowCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowCall.ProtoReflect.Descriptor instead.
 func (*WindowCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *WindowCall) GetFunction() WindowFunction {
@@ -2907,7 +3003,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2919,7 +3015,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2932,7 +3028,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Frame) GetRows() bool {
@@ -2985,7 +3081,7 @@ type FrameBound struct {
 
 func (x *FrameBound) Reset() {
 	*x = FrameBound{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2997,7 +3093,7 @@ func (x *FrameBound) String() string {
 func (*FrameBound) ProtoMessage() {}
 
 func (x *FrameBound) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3010,7 +3106,7 @@ func (x *FrameBound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameBound.ProtoReflect.Descriptor instead.
 func (*FrameBound) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *FrameBound) GetDistance() int64 {
@@ -3034,6 +3130,177 @@ func (x *FrameBound) GetLimit() *Expr {
 	return nil
 }
 
+// Delegate has a database compute what the nodes cannot. It emits each row, followed by an answer for each call. An answer is a bytea with
+// an encoded row: either the value, or the code and the message of an error.
+type Delegate struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Database *Connector             `protobuf:"bytes,1,opt,name=database,proto3" json:"database,omitempty"`
+	// The settings of PostgreSQL under which the calls run.
+	Settings map[string]string `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// What the calls assume of the database.
+	Definitions []*Definition    `protobuf:"bytes,3,rep,name=definitions,proto3" json:"definitions,omitempty"`
+	Calls       []*DelegatedCall `protobuf:"bytes,4,rep,name=calls,proto3" json:"calls,omitempty"`
+	// If set, there are no calls. The operator emits the rows of each partition up to the limit, each followed by its dense rank as a
+	// bigint. Without a partition it must be single.
+	Top           *Top `protobuf:"bytes,5,opt,name=top,proto3" json:"top,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Delegate) Reset() {
+	*x = Delegate{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Delegate) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Delegate) ProtoMessage() {}
+
+func (x *Delegate) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Delegate.ProtoReflect.Descriptor instead.
+func (*Delegate) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Delegate) GetDatabase() *Connector {
+	if x != nil {
+		return x.Database
+	}
+	return nil
+}
+
+func (x *Delegate) GetSettings() map[string]string {
+	if x != nil {
+		return x.Settings
+	}
+	return nil
+}
+
+func (x *Delegate) GetDefinitions() []*Definition {
+	if x != nil {
+		return x.Definitions
+	}
+	return nil
+}
+
+func (x *Delegate) GetCalls() []*DelegatedCall {
+	if x != nil {
+		return x.Calls
+	}
+	return nil
+}
+
+func (x *Delegate) GetTop() *Top {
+	if x != nil {
+		return x.Top
+	}
+	return nil
+}
+
+// DelegatedCall is an expression that a database computes.
+type DelegatedCall struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// Its parameters are the columns "$1", "$2" and so on.
+	Sql        string  `protobuf:"bytes,1,opt,name=sql,proto3" json:"sql,omitempty"`
+	Parameters []*Type `protobuf:"bytes,2,rep,name=parameters,proto3" json:"parameters,omitempty"`
+	Type       *Type   `protobuf:"bytes,3,opt,name=type,proto3" json:"type,omitempty"`
+	// An expression over the row for each parameter.
+	Arguments []*Expr `protobuf:"bytes,4,rep,name=arguments,proto3" json:"arguments,omitempty"`
+	// The answer is not needed for a row on which this is false. It may be unset.
+	Condition *Expr `protobuf:"bytes,5,opt,name=condition,proto3" json:"condition,omitempty"`
+	// If set, `sql` is an aggregate, and the only argument packs the rows of a group.
+	Aggregates    bool `protobuf:"varint,6,opt,name=aggregates,proto3" json:"aggregates,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DelegatedCall) Reset() {
+	*x = DelegatedCall{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DelegatedCall) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DelegatedCall) ProtoMessage() {}
+
+func (x *DelegatedCall) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DelegatedCall.ProtoReflect.Descriptor instead.
+func (*DelegatedCall) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *DelegatedCall) GetSql() string {
+	if x != nil {
+		return x.Sql
+	}
+	return ""
+}
+
+func (x *DelegatedCall) GetParameters() []*Type {
+	if x != nil {
+		return x.Parameters
+	}
+	return nil
+}
+
+func (x *DelegatedCall) GetType() *Type {
+	if x != nil {
+		return x.Type
+	}
+	return nil
+}
+
+func (x *DelegatedCall) GetArguments() []*Expr {
+	if x != nil {
+		return x.Arguments
+	}
+	return nil
+}
+
+func (x *DelegatedCall) GetCondition() *Expr {
+	if x != nil {
+		return x.Condition
+	}
+	return nil
+}
+
+func (x *DelegatedCall) GetAggregates() bool {
+	if x != nil {
+		return x.Aggregates
+	}
+	return false
+}
+
 // EventTime says how the rows of a source move event time.
 type EventTime struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -3046,7 +3313,7 @@ type EventTime struct {
 
 func (x *EventTime) Reset() {
 	*x = EventTime{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3058,7 +3325,7 @@ func (x *EventTime) String() string {
 func (*EventTime) ProtoMessage() {}
 
 func (x *EventTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3071,7 +3338,7 @@ func (x *EventTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventTime.ProtoReflect.Descriptor instead.
 func (*EventTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *EventTime) GetTime() *Expr {
@@ -3101,7 +3368,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3113,7 +3380,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3126,7 +3393,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Expiry) GetHorizons() []*Horizon {
@@ -3161,7 +3428,7 @@ type Horizon struct {
 
 func (x *Horizon) Reset() {
 	*x = Horizon{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3173,7 +3440,7 @@ func (x *Horizon) String() string {
 func (*Horizon) ProtoMessage() {}
 
 func (x *Horizon) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3186,7 +3453,7 @@ func (x *Horizon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Horizon.ProtoReflect.Descriptor instead.
 func (*Horizon) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Horizon) GetFloor() *Expr {
@@ -3242,7 +3509,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3254,7 +3521,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3267,7 +3534,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Hop) GetSlide() int64 {
@@ -3298,7 +3565,7 @@ type Sessions struct {
 
 func (x *Sessions) Reset() {
 	*x = Sessions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3310,7 +3577,7 @@ func (x *Sessions) String() string {
 func (*Sessions) ProtoMessage() {}
 
 func (x *Sessions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3323,7 +3590,7 @@ func (x *Sessions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sessions.ProtoReflect.Descriptor instead.
 func (*Sessions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Sessions) GetAggregate() *Aggregate {
@@ -3361,7 +3628,7 @@ type Clock struct {
 
 func (x *Clock) Reset() {
 	*x = Clock{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3373,7 +3640,7 @@ func (x *Clock) String() string {
 func (*Clock) ProtoMessage() {}
 
 func (x *Clock) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3386,7 +3653,7 @@ func (x *Clock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Clock.ProtoReflect.Descriptor instead.
 func (*Clock) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Clock) GetCondition() *Expr {
@@ -3423,7 +3690,7 @@ type ClockComparison struct {
 
 func (x *ClockComparison) Reset() {
 	*x = ClockComparison{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3435,7 +3702,7 @@ func (x *ClockComparison) String() string {
 func (*ClockComparison) ProtoMessage() {}
 
 func (x *ClockComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3448,7 +3715,7 @@ func (x *ClockComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockComparison.ProtoReflect.Descriptor instead.
 func (*ClockComparison) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *ClockComparison) GetTime() *Expr {
@@ -3480,7 +3747,7 @@ type Gate struct {
 
 func (x *Gate) Reset() {
 	*x = Gate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3492,7 +3759,7 @@ func (x *Gate) String() string {
 func (*Gate) ProtoMessage() {}
 
 func (x *Gate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3505,7 +3772,7 @@ func (x *Gate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gate.ProtoReflect.Descriptor instead.
 func (*Gate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Gate) GetConnector() *Connector {
@@ -3560,7 +3827,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3572,7 +3839,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3585,7 +3852,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Result) GetSchema() string {
@@ -3693,7 +3960,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x05field\x18\x04 \x03(\tR\x05field\x12\x1a\n" +
 	"\binferred\x18\x05 \x01(\bR\binferred\x12\x1a\n" +
 	"\bmetadata\x18- \x01(\tR\bmetadata\x12\x17\n" +
-	"\aas_text\x18< \x01(\bR\x06asText\"\xef\x05\n" +
+	"\aas_text\x18< \x01(\bR\x06asText\"\xa9\x06\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12/\n" +
@@ -3712,7 +3979,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04gate\x18\f \x01(\v2\x16.holdfast.plan.v1.GateH\x00R\x04gate\x128\n" +
 	"\bsessions\x18\x1a \x01(\v2\x1a.holdfast.plan.v1.SessionsH\x00R\bsessions\x12/\n" +
 	"\x05clock\x18\x1b \x01(\v2\x17.holdfast.plan.v1.ClockH\x00R\x05clock\x122\n" +
-	"\x06window\x18( \x01(\v2\x18.holdfast.plan.v1.WindowH\x00R\x06windowB\x06\n" +
+	"\x06window\x18( \x01(\v2\x18.holdfast.plan.v1.WindowH\x00R\x06window\x128\n" +
+	"\bdelegate\x18F \x01(\v2\x1a.holdfast.plan.v1.DelegateH\x00R\bdelegateB\x06\n" +
 	"\x04kind\"\x81\x01\n" +
 	"\x05Input\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\rR\boperator\x12\x1a\n" +
@@ -3770,9 +4038,16 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\vdefinitions\x18\x02 \x03(\rR\vdefinitions\x12\x16\n" +
 	"\x06inputs\x18\x03 \x03(\rR\x06inputs\x12\x1a\n" +
 	"\bperiodic\x18\x04 \x01(\tR\bperiodic\x12\x18\n" +
-	"\areasons\x18\x05 \x03(\tR\areasons\"8\n" +
+	"\areasons\x18\x05 \x03(\tR\areasons\"x\n" +
 	"\vAssumptions\x12)\n" +
-	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\"\x92\x01\n" +
+	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\x12>\n" +
+	"\vdefinitions\x18F \x03(\v2\x1c.holdfast.plan.v1.DefinitionR\vdefinitions\"\x7f\n" +
+	"\n" +
+	"Definition\x12-\n" +
+	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.plan.v1.UseKindR\x04kind\x12\x16\n" +
+	"\x06schema\x18\x02 \x01(\tR\x06schema\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\x12\x16\n" +
+	"\x06digest\x18\x04 \x01(\tR\x06digest\"\x92\x01\n" +
 	"\x03Use\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.plan.v1.UseKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
@@ -3857,7 +4132,27 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"FrameBound\x12\x1a\n" +
 	"\bdistance\x18\x01 \x01(\x03R\bdistance\x122\n" +
 	"\bposition\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\bposition\x12,\n" +
-	"\x05limit\x18\x03 \x01(\v2\x16.holdfast.plan.v1.ExprR\x05limit\"f\n" +
+	"\x05limit\x18\x03 \x01(\v2\x16.holdfast.plan.v1.ExprR\x05limit\"\xe6\x02\n" +
+	"\bDelegate\x127\n" +
+	"\bdatabase\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\bdatabase\x12D\n" +
+	"\bsettings\x18\x02 \x03(\v2(.holdfast.plan.v1.Delegate.SettingsEntryR\bsettings\x12>\n" +
+	"\vdefinitions\x18\x03 \x03(\v2\x1c.holdfast.plan.v1.DefinitionR\vdefinitions\x125\n" +
+	"\x05calls\x18\x04 \x03(\v2\x1f.holdfast.plan.v1.DelegatedCallR\x05calls\x12'\n" +
+	"\x03top\x18\x05 \x01(\v2\x15.holdfast.plan.v1.TopR\x03top\x1a;\n" +
+	"\rSettingsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x91\x02\n" +
+	"\rDelegatedCall\x12\x10\n" +
+	"\x03sql\x18\x01 \x01(\tR\x03sql\x126\n" +
+	"\n" +
+	"parameters\x18\x02 \x03(\v2\x16.holdfast.plan.v1.TypeR\n" +
+	"parameters\x12*\n" +
+	"\x04type\x18\x03 \x01(\v2\x16.holdfast.plan.v1.TypeR\x04type\x124\n" +
+	"\targuments\x18\x04 \x03(\v2\x16.holdfast.plan.v1.ExprR\targuments\x124\n" +
+	"\tcondition\x18\x05 \x01(\v2\x16.holdfast.plan.v1.ExprR\tcondition\x12\x1e\n" +
+	"\n" +
+	"aggregates\x18\x06 \x01(\bR\n" +
+	"aggregates\"f\n" +
 	"\tEventTime\x12*\n" +
 	"\x04time\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprR\x04time\x12-\n" +
 	"\x13out_of_orderness_ms\x18\x02 \x01(\x04R\x10outOfOrdernessMs\"U\n" +
@@ -3987,7 +4282,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),               // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
@@ -4012,131 +4307,147 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*Recomputation)(nil),   // 20: holdfast.plan.v1.Recomputation
 	(*Query)(nil),           // 21: holdfast.plan.v1.Query
 	(*Assumptions)(nil),     // 22: holdfast.plan.v1.Assumptions
-	(*Use)(nil),             // 23: holdfast.plan.v1.Use
-	(*Relation)(nil),        // 24: holdfast.plan.v1.Relation
-	(*Table)(nil),           // 25: holdfast.plan.v1.Table
-	(*Join)(nil),            // 26: holdfast.plan.v1.Join
-	(*JoinSide)(nil),        // 27: holdfast.plan.v1.JoinSide
-	(*Lookup)(nil),          // 28: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),       // 29: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),   // 30: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),         // 31: holdfast.plan.v1.SortKey
-	(*Top)(nil),             // 32: holdfast.plan.v1.Top
-	(*Window)(nil),          // 33: holdfast.plan.v1.Window
-	(*WindowCall)(nil),      // 34: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),           // 35: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),      // 36: holdfast.plan.v1.FrameBound
-	(*EventTime)(nil),       // 37: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),          // 38: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),         // 39: holdfast.plan.v1.Horizon
-	(*Hop)(nil),             // 40: holdfast.plan.v1.Hop
-	(*Sessions)(nil),        // 41: holdfast.plan.v1.Sessions
-	(*Clock)(nil),           // 42: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil), // 43: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),            // 44: holdfast.plan.v1.Gate
-	(*Result)(nil),          // 45: holdfast.plan.v1.Result
-	nil,                     // 46: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 47: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 48: holdfast.plan.v1.Recomputation.SettingsEntry
-	nil,                     // 49: holdfast.plan.v1.Relation.GeneratedEntry
+	(*Definition)(nil),      // 23: holdfast.plan.v1.Definition
+	(*Use)(nil),             // 24: holdfast.plan.v1.Use
+	(*Relation)(nil),        // 25: holdfast.plan.v1.Relation
+	(*Table)(nil),           // 26: holdfast.plan.v1.Table
+	(*Join)(nil),            // 27: holdfast.plan.v1.Join
+	(*JoinSide)(nil),        // 28: holdfast.plan.v1.JoinSide
+	(*Lookup)(nil),          // 29: holdfast.plan.v1.Lookup
+	(*Aggregate)(nil),       // 30: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),   // 31: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),         // 32: holdfast.plan.v1.SortKey
+	(*Top)(nil),             // 33: holdfast.plan.v1.Top
+	(*Window)(nil),          // 34: holdfast.plan.v1.Window
+	(*WindowCall)(nil),      // 35: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),           // 36: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),      // 37: holdfast.plan.v1.FrameBound
+	(*Delegate)(nil),        // 38: holdfast.plan.v1.Delegate
+	(*DelegatedCall)(nil),   // 39: holdfast.plan.v1.DelegatedCall
+	(*EventTime)(nil),       // 40: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),          // 41: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),         // 42: holdfast.plan.v1.Horizon
+	(*Hop)(nil),             // 43: holdfast.plan.v1.Hop
+	(*Sessions)(nil),        // 44: holdfast.plan.v1.Sessions
+	(*Clock)(nil),           // 45: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil), // 46: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),            // 47: holdfast.plan.v1.Gate
+	(*Result)(nil),          // 48: holdfast.plan.v1.Result
+	nil,                     // 49: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                     // 50: holdfast.plan.v1.Source.ViewsEntry
+	nil,                     // 51: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                     // 52: holdfast.plan.v1.Relation.GeneratedEntry
+	nil,                     // 53: holdfast.plan.v1.Delegate.SettingsEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
-	13, // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
-	7,  // 1: holdfast.plan.v1.Plan.session:type_name -> holdfast.plan.v1.Session
-	8,  // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
-	0,  // 3: holdfast.plan.v1.Type.kind:type_name -> holdfast.plan.v1.Kind
-	8,  // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
-	9,  // 5: holdfast.plan.v1.Type.element:type_name -> holdfast.plan.v1.Type
-	12, // 6: holdfast.plan.v1.Type.fields:type_name -> holdfast.plan.v1.Column
-	9,  // 7: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
-	11, // 8: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
-	10, // 9: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
-	9,  // 10: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
-	14, // 11: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	38, // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
-	19, // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
-	25, // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
-	26, // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	29, // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	32, // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
-	28, // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	44, // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	41, // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	42, // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	33, // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
-	15, // 23: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
-	10, // 24: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	17, // 25: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
-	10, // 26: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	40, // 27: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	16, // 28: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
-	10, // 29: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
-	10, // 30: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	46, // 31: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	18, // 32: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 33: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	24, // 34: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	47, // 35: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	37, // 36: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	22, // 37: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	20, // 38: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	21, // 39: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
-	24, // 40: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
-	48, // 41: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
-	23, // 42: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	2,  // 43: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,  // 44: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12, // 45: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	17, // 46: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	49, // 47: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	27, // 48: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	27, // 49: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10, // 50: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10, // 51: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	26, // 52: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,  // 53: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	30, // 54: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,  // 55: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,  // 56: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	31, // 57: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,  // 58: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	31, // 59: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	31, // 60: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,  // 61: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,  // 62: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	31, // 63: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	31, // 64: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	34, // 65: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,  // 66: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	30, // 67: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10, // 68: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,  // 69: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	35, // 70: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	36, // 71: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	36, // 72: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10, // 73: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10, // 74: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	10, // 75: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	39, // 76: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10, // 77: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10, // 78: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10, // 79: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	29, // 80: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10, // 81: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	43, // 82: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10, // 83: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
-	10, // 84: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10, // 85: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	18, // 86: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,  // 87: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	45, // 88: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12, // 89: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	31, // 90: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	91, // [91:91] is the sub-list for method output_type
-	91, // [91:91] is the sub-list for method input_type
-	91, // [91:91] is the sub-list for extension type_name
-	91, // [91:91] is the sub-list for extension extendee
-	0,  // [0:91] is the sub-list for field type_name
+	13,  // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
+	7,   // 1: holdfast.plan.v1.Plan.session:type_name -> holdfast.plan.v1.Session
+	8,   // 2: holdfast.plan.v1.Session.collation:type_name -> holdfast.plan.v1.Collation
+	0,   // 3: holdfast.plan.v1.Type.kind:type_name -> holdfast.plan.v1.Kind
+	8,   // 4: holdfast.plan.v1.Type.collation:type_name -> holdfast.plan.v1.Collation
+	9,   // 5: holdfast.plan.v1.Type.element:type_name -> holdfast.plan.v1.Type
+	12,  // 6: holdfast.plan.v1.Type.fields:type_name -> holdfast.plan.v1.Column
+	9,   // 7: holdfast.plan.v1.Expr.type:type_name -> holdfast.plan.v1.Type
+	11,  // 8: holdfast.plan.v1.Expr.call:type_name -> holdfast.plan.v1.Call
+	10,  // 9: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
+	9,   // 10: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
+	14,  // 11: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
+	41,  // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	19,  // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
+	26,  // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
+	27,  // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
+	30,  // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	33,  // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	29,  // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
+	47,  // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	44,  // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	45,  // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	34,  // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	38,  // 23: holdfast.plan.v1.Operator.delegate:type_name -> holdfast.plan.v1.Delegate
+	15,  // 24: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
+	10,  // 25: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
+	17,  // 26: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	10,  // 27: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
+	43,  // 28: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	16,  // 29: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
+	10,  // 30: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
+	10,  // 31: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	49,  // 32: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	18,  // 33: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 34: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
+	25,  // 35: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	50,  // 36: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	40,  // 37: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	22,  // 38: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	20,  // 39: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	21,  // 40: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
+	25,  // 41: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
+	51,  // 42: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	24,  // 43: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	23,  // 44: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
+	2,   // 45: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
+	2,   // 46: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,   // 47: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12,  // 48: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	17,  // 49: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	52,  // 50: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	28,  // 51: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	28,  // 52: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10,  // 53: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 54: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	27,  // 55: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,   // 56: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	31,  // 57: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,   // 58: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,   // 59: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	32,  // 60: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,   // 61: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	32,  // 62: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	32,  // 63: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,   // 64: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,   // 65: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	32,  // 66: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	32,  // 67: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	35,  // 68: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,   // 69: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	31,  // 70: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10,  // 71: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,   // 72: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	36,  // 73: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	37,  // 74: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	37,  // 75: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10,  // 76: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10,  // 77: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	18,  // 78: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
+	53,  // 79: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
+	23,  // 80: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
+	39,  // 81: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
+	33,  // 82: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
+	9,   // 83: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
+	9,   // 84: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
+	10,  // 85: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
+	10,  // 86: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 87: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	42,  // 88: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10,  // 89: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10,  // 90: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 91: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	30,  // 92: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10,  // 93: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	46,  // 94: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10,  // 95: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
+	10,  // 96: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 97: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	18,  // 98: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 99: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	48,  // 100: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12,  // 101: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	32,  // 102: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	103, // [103:103] is the sub-list for method output_type
+	103, // [103:103] is the sub-list for method input_type
+	103, // [103:103] is the sub-list for extension type_name
+	103, // [103:103] is the sub-list for extension extendee
+	0,   // [0:103] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -4161,6 +4472,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Operator_Sessions)(nil),
 		(*Operator_Clock)(nil),
 		(*Operator_Window)(nil),
+		(*Operator_Delegate)(nil),
 	}
 	file_holdfast_plan_v1_plan_proto_msgTypes[9].OneofWrappers = []any{
 		(*Step_Filter)(nil),
@@ -4169,15 +4481,15 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Step_Hop)(nil),
 		(*Step_Expand)(nil),
 	}
-	file_holdfast_plan_v1_plan_proto_msgTypes[24].OneofWrappers = []any{}
-	file_holdfast_plan_v1_plan_proto_msgTypes[26].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[25].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[27].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   44,
+			NumMessages:   48,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
