@@ -80,7 +80,7 @@ func (b *binder) declareGenerated(t *foreignTable, elements []*ast.Node) error {
 			}
 		}
 	}
-	s := scope{binder: b, from: &relation{}, clause: "a generated column"}
+	s := scope{binder: b, from: &relation{}, clause: "a generated column", timeless: true}
 	for i, c := range t.Columns {
 		if definitions[c.Name] == nil {
 			s.from.fields = append(s.from.fields, field{name: c.Name, value: expr.Column(i, c.Type)})
@@ -96,7 +96,8 @@ func (b *binder) declareGenerated(t *foreignTable, elements []*ast.Node) error {
 			return refusal.Unsupported(d.Location, "the option metadata for a generated column", "declare two columns")
 		}
 		e, err := s.bind(d.RawExpr)
-		if err := cmp.Or(err, forbid(c.NotNull, d.Location, "NOT NULL or a key for a generated column", "constrain the columns that it uses")); err != nil {
+		if err := cmp.Or(err, forbid(expr.HasNow(e), d.Location, "the clock in a generated column", ""),
+			forbid(c.NotNull, d.Location, "NOT NULL or a key for a generated column", "constrain the columns that it uses")); err != nil {
 			return err
 		}
 		if t.computed[i], err = b.convert(e, c.Type, scalar.Assignment, d.Location); err != nil {

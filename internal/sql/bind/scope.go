@@ -43,6 +43,8 @@ type scope struct {
 	from *relation
 	// clause names the place of the expression, for refusals.
 	clause string
+	// timeless is set where an expression may not read the clock.
+	timeless bool
 	// selection collects aggregates and window functions. It is nil where both are forbidden.
 	selection *selection
 	windows   bool
@@ -115,9 +117,7 @@ func (s scope) condition(n *ast.Node) ([]*planv1.Expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e, err = s.isolateNow(e); err != nil {
-		return nil, err
-	}
+	e = isolateNow(e)
 	if !isUntyped(e) && e.Type.Kind != planv1.Kind_KIND_BOOL {
 		return nil, refusal.At(scalar.Offset(n), typeMismatch, "argument of %s must be type boolean, not type %s", s.clause, value.TypeName(e.Type))
 	}

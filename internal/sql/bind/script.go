@@ -48,7 +48,7 @@ type Script struct {
 	Warnings []string
 	// Subqueries has the subqueries that the placeholders in Outputs stand for.
 	Subqueries logical.Subqueries
-	// NowOffset is the position of the last now().
+	// NowOffset is the position of a now(), for refusals.
 	NowOffset int32
 }
 

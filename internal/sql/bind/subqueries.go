@@ -99,13 +99,13 @@ func refuseRowSubquery(e *ast.A_Expr) error {
 		"write (a, b) IN (SELECT ...), or use ANY")
 }
 
-// computedRows moves the rows of VALUES that have subqueries or parameters into projections.
+// computedRows moves the rows of VALUES that have subqueries, parameters or now() into projections.
 func computedRows(rows [][]*planv1.Expr) *logical.Node {
-	isParameter := func(e *planv1.Expr) bool { return expr.ParameterOf(e) >= 0 }
+	varies := func(e *planv1.Expr) bool { return expr.ParameterOf(e) >= 0 || expr.IsNow(e) }
 	var constants logical.Values
 	var parts []*logical.Node
 	for _, row := range rows {
-		if slices.ContainsFunc(row, logical.HasSubquery) || logical.AnyPart(isParameter, row...) {
+		if slices.ContainsFunc(row, logical.HasSubquery) || logical.AnyPart(varies, row...) {
 			parts = append(parts, logical.Unit().Select(row))
 		} else {
 			constants.Rows = append(constants.Rows, row)

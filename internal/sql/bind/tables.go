@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -254,6 +255,9 @@ func (b *binder) generated(t *foreignTable, c *planv1.Column, r *relation) (*pla
 	e, err := s.bind(n.GetSelectStmt().TargetList[0].GetResTarget().Val)
 	if err != nil {
 		return nil, err
+	}
+	if expr.HasNow(e) {
+		return nil, refusal.Unsupported(-1, "the clock in a generated column", "")
 	}
 	return b.convert(e, c.Type, scalar.Assignment, -1)
 }

@@ -45,7 +45,7 @@ func (b *binder) timeWindows(env environment, name string, call *ast.FuncCall) (
 	if err != nil {
 		return nil, err
 	}
-	s := scope{binder: b, env: env, from: r, clause: "the arguments of " + name}
+	s := scope{binder: b, env: env, from: r, clause: "the arguments of " + name, timeless: true}
 	n, err := s.windowed(name, args)
 	if err != nil {
 		return nil, err

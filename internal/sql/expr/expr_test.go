@@ -134,7 +134,7 @@ func TestBind_Refusals(t *testing.T) {
 		"»ifnull(int4_0, 1)":              "did you mean coalesce?",
 		"int4_0::»intger":                 "did you mean integer?",
 		"»round(float8_0, 2)":             "(numeric, [int4])",
-		"date_0 < »now()":                 "only WHERE can use the clock",
+		"date_0 < »now()":                 "a query reads the clock",
 		"date_0 < »current_date":          "CURRENT_DATE is not supported",
 		"»'today'::date":                  "depends on the clock",
 		"1 + »(SELECT 1)":                 "subquery in an expression",

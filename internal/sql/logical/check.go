@@ -65,6 +65,8 @@ func (n *Node) checkOperation() (err error) {
 		err = checkConditions(n.Exprs)
 	case Filter, Clock:
 		err = checkConditions(n.Exprs)
+	case ClockRow:
+		err = checkColumns([]*planv1.Type{expr.Now().Type}, op.Values...)
 	case Lateral:
 		row = n.Types
 	case Aggregate:

@@ -137,6 +137,9 @@ func Null(t *planv1.Type) *planv1.Expr { return expr.Constant(value.Value{}, t) 
 // True returns the constant true.
 func True() *planv1.Expr { return expr.Constant(value.Bool(true), value.TypeOf(planv1.Kind_KIND_BOOL)) }
 
+// False returns the constant false.
+func False() *planv1.Expr { return expr.Constant(value.Bool(false), True().Type) }
+
 // maxDepth limits the depth of an expression after inlining.
 const maxDepth = 500
 

@@ -88,6 +88,9 @@ type Sessions struct {
 // Clock is a Filter whose Exprs compare columns with now().
 type Clock struct{}
 
+// ClockRow has one row with Values, whose column 0 is now(). It ignores the rows of its input.
+type ClockRow struct{ Values []*planv1.Expr }
+
 func (Scan) isOp()      {}
 func (Values) isOp()    {}
 func (Filter) isOp()    {}
@@ -103,4 +106,5 @@ func (Shared) isOp()    {}
 func (Named) isOp()     {}
 func (Hop) isOp()       {}
 func (Sessions) isOp()  {}
+func (ClockRow) isOp()  {}
 func (Clock) isOp()     {}

@@ -16,6 +16,8 @@ func causeOfChanges(n *logical.Node, inputs []stream) string {
 	switch op := n.Op.(type) {
 	case logical.Scan:
 		return fmt.Sprintf("the table %q, whose rows can be updated or deleted", op.Table.Name)
+	case logical.ClockRow:
+		return "a value of the clock"
 	case logical.Clock:
 		return "a condition on now()"
 	case logical.Join:

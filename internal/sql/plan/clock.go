@@ -1,19 +1,20 @@
 package plan
 
 import (
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
-	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// fixedNow returns the constant that now() is in a job that ends, and otherwise nil.
+// fixedNow returns the constant that now() is in a job that ends, and otherwise nil. A view of the clock alone must not end.
 func fixedNow(outputs []*logical.Output) *planv1.Expr {
-	if !every(outputs, func(o *logical.Output) bool { return ends(o.Query) }) {
+	isFixed := func(o *logical.Output) bool {
+		return ends(o.Query) && (!o.Owned || !o.Query.Any(hasNow) || o.Query.Any(logical.Is[logical.Scan]))
+	}
+	if !every(outputs, isFixed) {
 		return nil
 	}
 	return expr.Constant(value.Int(time.Now().UnixMicro()+value.UnixEpoch), expr.Now().Type)
@@ -23,27 +24,9 @@ func ends(n *logical.Node) bool {
 	return !n.Reads(func(t *logical.Table) bool { return !t.Endpoint.Bounded })
 }
 
-// placeClock removes now() from the expressions of a node.
-func (r *rewriter) placeClock(n *logical.Node) *logical.Node {
-	switch {
-	case !slices.ContainsFunc(n.Exprs, expr.HasNow):
-	case r.now() != nil:
-		n.Exprs = logical.Map(n.Exprs, func(e *planv1.Expr) *planv1.Expr { return logical.ReplaceNow(e, r.now()) })
-	case ends(n):
-		r.err = refusal.Unsupported(r.script.NowOffset, "comparing the clock with an input that ends, in a job that does not end",
-			`move those rows into a table, or watch their files with "source.monitor-interval"`)
-	case !logical.Is[logical.Filter](n) && !isInner(n) || !every(n.Exprs, logical.OnlyComparesNow):
-		r.err = refusal.Unsupported(r.script.NowOffset, "the clock in this condition of an outer join or a subquery",
-			"compare now() with the columns of one table, in the WHERE of a derived table")
-	default:
-		return withClock(n)
-	}
-	return n
-}
-
 // withClock moves the conditions on now() from a filter or an inner join into a node after it. In a filter, they still guard the later
 // conditions that may fail.
-func withClock(n *logical.Node) *logical.Node {
+func (p clockPlacer) withClock(n *logical.Node) *logical.Node {
 	var before, timed, after []*planv1.Expr
 	for _, e := range n.Exprs {
 		switch {
@@ -56,7 +39,7 @@ func withClock(n *logical.Node) *logical.Node {
 		}
 	}
 	n.Exprs = before
-	return logical.Node{Op: logical.Clock{}, Exprs: timed}.With(n).Where(after...)
+	return logical.Node{Op: logical.Clock{}, Exprs: timed}.With(p.ticking(n)).Where(after...)
 }
 
 // stopsClock reports whether conditions on now() stay above a node. Below it they would make rows change that it needs to append or to
@@ -82,7 +65,7 @@ func clockOf(n *logical.Node) *planv1.Clock {
 		if !ok {
 			return nil
 		}
-		threshold := logical.ReplaceNow(c.Right, expr.Column(0, expr.Now().Type))
+		threshold := overNow(c.Right)
 		clock.Comparisons = append(clock.Comparisons, &planv1.ClockComparison{Time: c.Left, Threshold: threshold})
 		return logical.Apply(c.Operator, c.Left, expr.Column(n.Width()+len(clock.Comparisons)-1, threshold.Type))
 	})

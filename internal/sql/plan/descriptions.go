@@ -71,7 +71,9 @@ func (d *described) join(j *planv1.Join, left, right side) {
 	d.columns = [][]string{columns}
 	d.key = list(keys)
 	d.summary = joinNames[[2]bool{j.Left.Outer, j.Right.Outer}] + " ON " + cmp.Or(strings.Join(conditions, " AND "), "true")
-	if len(keys) == 0 {
+	if right.isClock && len(keys) == 0 {
+		d.warnings = append(d.warnings, "one subtask computes all these rows again whenever the value of the clock changes")
+	} else if len(keys) == 0 {
 		d.warnings = append(d.warnings, "the join has no equality, so one subtask compares each row with all rows of the other side")
 	}
 	if d.GetLookup() != nil {

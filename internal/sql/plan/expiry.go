@@ -48,7 +48,7 @@ func (f *facts) deriveTime(n *logical.Node, inputs []stream, final bool) {
 		f.timeTop(n, op, inputs[0].facts, final)
 	case logical.Window:
 		f.timeWindow(n, op, inputs[0].facts, final)
-	case logical.Values, logical.Lateral, logical.Shared, logical.Named:
+	case logical.Values, logical.Lateral, logical.Shared, logical.Named, logical.ClockRow:
 	case logical.Join:
 		f.timeJoin(n, inputs[0].facts, inputs[1].facts, final)
 	}

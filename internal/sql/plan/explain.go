@@ -73,6 +73,8 @@ func (d *described) locate(warning string) string {
 type side struct {
 	columns []string
 	grows   bool
+	// isClock is set for the row of the clock.
+	isClock bool
 }
 
 func describe(p *planv1.Plan) (all []*described) {
@@ -121,7 +123,7 @@ func (d *described) readInputs(earlier []*described) map[uint32]side {
 				columns[i] = shorten(other+" | "+columns[i], maxName)
 			}
 		}
-		sides[in.Side] = side{columns, sides[in.Side].grows || from.grows}
+		sides[in.Side] = side{columns, sides[in.Side].grows || from.grows, len(from.GetClock().GetValues()) > 0}
 	}
 	return sides
 }

@@ -69,6 +69,9 @@ func derive(n *logical.Node, inputs []*facts) *facts {
 		for i := range f.columns {
 			f.columns[i].notNull = every(inputs, func(in *facts) bool { return in.isNotNull(i) })
 		}
+	case logical.ClockRow:
+		f.appends = false
+		f.addKey()
 	case logical.Repeat:
 		copy(f.columns, inputs[0].columns)
 	case logical.Filter:

@@ -31,7 +31,7 @@ func (r *rewriter) lift(n *logical.Node) *logical.Node {
 		lower, upper = selectUsed(lower, upper)
 		return n.With(lower).Select(upper)
 	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Union, logical.Lateral, logical.Shared, logical.Hop,
-		logical.Sessions, logical.Clock:
+		logical.Sessions, logical.Clock, logical.ClockRow:
 	}
 	return n
 }
@@ -100,6 +100,9 @@ func (r *rewriter) liftOverJoin(n *logical.Node) *logical.Node {
 	// A condition that may fail stays in an outer join, which cannot follow the clock.
 	if !ok || !isInner(n) && slices.ContainsFunc(conditions, func(e *planv1.Expr) bool { return expr.HasNow(e) && expr.MayFail(e) }) {
 		return n
+	}
+	if isInner(n) && !isLookup(n) && slices.ContainsFunc(upper, expr.HasNow) { // a WITH query of bounds needs no join
+		return joinNodes(left, right, n.Outer(), conditions).Select(upper)
 	}
 	n = n.With(left, right)
 	n.Exprs = conditions

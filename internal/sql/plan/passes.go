@@ -28,9 +28,9 @@ var passes = []pass{
 	// Unused columns and calls go, and so do Named and Shared.
 	//	SELECT k FROM (SELECT k, sum(x) FROM a GROUP BY k)  →  SELECT k FROM a GROUP BY k
 	{"prune", func(_ *rewriter, n *logical.Node) *logical.Node { return narrowQuery(n) }},
-	// Comparisons with now() get nodes of their own (rule Q25).
+	// Comparisons with now(), and steady values of the clock, get nodes of their own (rules Q25, Q51 and Q52).
 	//	Filter at > now(), x > 0  →  Clock at > now() over Filter x > 0
-	{"clock", func(r *rewriter, n *logical.Node) *logical.Node { return n.Transform(r.placeClock) }},
+	{"clock", (*rewriter).placeClocks},
 	// A rank that has got no limit becomes an ordinary window function.
 	//	Top without a limit  →  Window rank()
 	{"ranks", func(_ *rewriter, n *logical.Node) *logical.Node { return n.Transform(unlimitedAsWindow) }},

@@ -111,7 +111,8 @@ func (c *correlation) pullOperator(n *logical.Node) pulled {
 	case logical.Shared, logical.Named:
 		p.node = n.With(p.node)
 		return p
-	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Lateral, logical.Hop, logical.Sessions, logical.Clock:
+	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Lateral, logical.Hop, logical.Sessions, logical.Clock,
+		logical.ClockRow:
 	}
 	err := refusal.Unsupported(c.offset, "a column of an outer query in the input of lookup, hop or session", "move the condition to an outer WHERE")
 	return pulled{node: c.refuse(n, err), values: n.Columns()}

@@ -32,6 +32,14 @@ func (d *described) sessions(s *planv1.Sessions, in side) {
 }
 
 func (d *described) clock(c *planv1.Clock, in side) {
+	if len(c.Values) > 0 {
+		d.columns = [][]string{operands(c.Values, []string{"now()"})}
+		d.summary = "SELECT " + list(d.columns[0])
+		d.state = "one row; bounded"
+		d.inputs = nil
+		d.grows = false
+		return
+	}
 	thresholds := logical.Map(c.Comparisons, func(one *planv1.ClockComparison) string { return operand(one.Threshold, []string{"now()"}) })
 	d.summary = "WHERE " + expr.Format(c.Condition, slices.Concat(thresholds, in.columns))
 	d.columns = [][]string{in.columns}

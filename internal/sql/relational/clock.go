@@ -142,9 +142,14 @@ func (c *clock) step(checkpoint uint64) error {
 		return err
 	}
 	c.current = next
-	now := value.AppendText(nil, c.chain.session, value.TypeOf(planv1.Kind_KIND_TIMESTAMPTZ), value.Int(next.now))
-	c.addReport(report{checkpoint: checkpoint, source: c.index, position: string(now)})
+	c.reportNow(checkpoint, next.now)
 	return c.last.set(next.now)
+}
+
+// reportNow tells the gates the value of now() at a checkpoint.
+func (n *node) reportNow(checkpoint uint64, now int64) {
+	text := value.AppendText(nil, n.chain.session, value.TypeOf(planv1.Kind_KIND_TIMESTAMPTZ), value.Int(now))
+	n.addReport(report{checkpoint: checkpoint, source: n.index, position: string(text)})
 }
 
 // move emits the rows that the threshold of comparison i passes, in either direction, and drops those that it has left for good.

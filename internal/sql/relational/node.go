@@ -59,6 +59,9 @@ func newOperator(n *node) (operator, error) {
 	case *planv1.Operator_Sessions:
 		return newSessions(n)
 	case *planv1.Operator_Clock:
+		if len(kind.Clock.GetValues()) > 0 {
+			return newClockRow(n)
+		}
 		return newClock(n)
 	case *planv1.Operator_Lookup:
 		return newLookup(n)

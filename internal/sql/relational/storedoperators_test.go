@@ -57,6 +57,7 @@ var storedQueries = map[string]string{
 	"streaming range":      `SELECT id, sum(n) OVER (PARTITION BY k ORDER BY at RANGE '1 hour' PRECEDING) FROM clicks`,
 	"grouped sessions":     `SELECT k, window_start, sum(n) FROM session(clicks, at, '5 min', k) GROUP BY k, window_start, window_end`,
 	"rows of sessions":     `SELECT id, window_start, window_end FROM session(visits, at, '5 min', k)`,
+	"row of the clock":     `SELECT id + extract(hour FROM now()) FROM a`,
 	"clock":                `SELECT id FROM visits WHERE at > now() - interval '90 min'`,
 	"numbered copies":      `SELECT k, n FROM a`,
 	"serially numbered":    `SELECT v.k FROM visits v JOIN clicks c ON c.id = v.id`,

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	clockHint = "only WHERE can use the clock, as in at > now() - interval '1 day'; otherwise select the time, and compare it when you read the result. " +
+	clockHint = "a query reads the clock with now(), current_date or localtimestamp, except in generated columns and in the time of a window. " +
 		"For the time of a topic's record, declare the column: at timestamptz OPTIONS (metadata 'timestamp')"
 	windowHint = "window functions work in the select list and in ORDER BY"
 	arrayHint  = "an array can only be written out, as in x = ANY (ARRAY[1, 2]); otherwise use a jsonb or a table"

@@ -51,9 +51,13 @@ WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM tumble(e, t, '1
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM session(e, t, ^'0 s') -- above zero
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM hop(e, t, '1 h', ^'1 min') -- times its slide
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM hop(e, t, '1 s', ^'1 day') -- 10000
-WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e WHERE extract(dow FROM ^now()) = 1 -- this use of the clock
-WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e LEFT JOIN clicks ON t > ^now() -- outer join
-SELECT ^now() FROM clicks -- only WHERE
+WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e WHERE extract(dow FROM ^now()) = 1 -- each row of an endless input
+WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e LEFT JOIN clicks ON greatest(t, url::timestamp) > ^now() -- every tick
+SELECT ^now() FROM clicks -- holdfast_positions
+SELECT extract(second FROM ^now()) FROM orders -- every tick
+SELECT to_char(^now(), 'MI:SS'), current_date FROM orders WHERE note::date < now() -- every tick
+SELECT date_trunc('second', ^now()) FROM orders -- every tick
+CREATE MATERIALIZED VIEW v AS SELECT ^current_date -- inputs all end
 SELECT 1 FROM ^read_csv('a') WITH ORDINALITY -- ORDINALITY
 SELECT 1 FROM ^read_csv('a', "csv.header" => false) -- CREATE FOREIGN TABLE
 SELECT 1 FROM ^read_csv() -- needs a path

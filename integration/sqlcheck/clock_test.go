@@ -1,0 +1,30 @@
+package sqlcheck_test
+
+import (
+	"cmp"
+	"fmt"
+	"testing"
+	"time"
+)
+
+// Rules Q51 and Q52. The clock passes midnight, the start of summer time and the end of a month.
+func TestClock_EqualsPostgreSQL(t *testing.T) {
+	d := startDatabase(t)
+	d.reset(timedSchema+`; INSERT INTO a (id, k, at) SELECT i, i % 3, timestamptz '2024-03-27' + nullif(i, 5) * interval '13 h' FROM generate_series(1, 12) i;
+		INSERT INTO b (id, k, at) SELECT id, id % 4, at + '5 h' FROM a`, "a", "b")
+	all := []*comparison{d.compare(0, asView("SELECT age(at) FROM a"), "SELECT age((TABLE clock)::date, at) FROM a")}
+	for i, query := range statements(t, "clock.sql") {
+		all = append(all, d.compare(uint64(i), asView(query), storedClock.Replace(query)))
+	}
+	for step := range 10 {
+		now := time.Date(2024, time.March, 29, 11*step, 0, 0, 0, time.UTC)
+		d.run(fmt.Sprintf("UPDATE clock SET now = '%s'; UPDATE a SET at = at + '2 days' WHERE id = %d; DELETE FROM b WHERE id = %[2]d", now.Format(time.RFC3339), 2*step))
+		changes := d.changes()
+		for _, c := range all {
+			if c.job != nil {
+				c.job.Now = now
+				c.report(now.String(), cmp.Or(c.feed(changes), c.check()))
+			}
+		}
+	}
+}
