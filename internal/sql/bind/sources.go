@@ -36,6 +36,7 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 	switch t.server.wrapper {
 	case logical.Postgres:
 		from.Changes = true
+		from.Only = true
 		from.InsertsOnly = t.LacksIdentity && t.option("emit") == "inserts"
 		from.Endpoint, err = b.postgresSource(t, offset)
 	case logical.Stream:
@@ -64,6 +65,10 @@ func (b *binder) postgresSource(t *foreignTable, offset int32) (*logical.Endpoin
 		return nil, refusal.Unsupported(offset, "the scan.startup.mode snapshot for PostgreSQL", "remove the option; a SQL job follows its tables")
 	case t.Unfollowable != "":
 		return nil, refusal.At(offset, notReady, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
+	case t.LacksIdentity && t.Partitioned && t.option("emit") != "inserts" && t.option("publication.name") == "":
+		return nil, refusal.At(offset, notReady, "the partitioned table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
+			WithHint("add a primary key that has the columns of the partition key, since a new partition inherits no other replica identity; "+
+				"if the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script", t.QuotedName())
 	case t.LacksIdentity && t.option("emit") != "inserts":
 		name := t.QuotedName()
 		b.noIdentity = refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).

@@ -70,10 +70,7 @@ func (b *binder) qualify(schema, name string) tableName {
 }
 
 func checkName(v *ast.RangeVar) error {
-	return cmp.Or(
-		only(v, v.Location, "schemaname", "relname", "inh", "relpersistence", "alias"),
-		forbid(!v.Inh, v.Location, "ONLY", "name the table without ONLY"),
-	)
+	return only(v, v.Location, "schemaname", "relname", "inh", "relpersistence", "alias")
 }
 
 // newName returns the name that a statement declares, and refuses one that the script has declared before.
@@ -181,7 +178,7 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 		}
 		return r, within(err, v.Location, fmt.Sprintf("view %q", t.Name))
 	}
-	return b.scan(t, name, env.position(v.Location))
+	return b.tableRows(t, name, !v.Inh, env.position(v.Location))
 }
 
 func (b *binder) databaseView(t *foreignTable, name tableName, offset int32) (*relation, error) {

@@ -57,6 +57,9 @@ type Table struct {
 	Key []uint32
 	// PrimaryKey has the columns of the primary key.
 	PrimaryKey []uint32
+	// Children names the tables that inherit directly from this one. Partitions are no children.
+	Children    []Name
+	Partitioned bool
 	// Definition is the query of a view, in which all names of tables have their schema.
 	Definition string
 	// Unfollowable says why the table's changes cannot be read, and what to do. It is empty if they can.
@@ -85,8 +88,14 @@ type ViewKeeper interface {
 }
 
 // QuotedName returns the name of the table with its schema, both in quotes.
-func (t *Table) QuotedName() string {
-	return `"` + strings.ReplaceAll(t.Schema, `"`, `""`) + `"."` + strings.ReplaceAll(t.Name, `"`, `""`) + `"`
+func (t *Table) QuotedName() string { return Name{t.Schema, t.Name}.Quoted() }
+
+// Name is the name of a table.
+type Name struct{ Schema, Name string }
+
+// Quoted returns the name with its schema, both in quotes.
+func (n Name) Quoted() string {
+	return `"` + strings.ReplaceAll(n.Schema, `"`, `""`) + `"."` + strings.ReplaceAll(n.Name, `"`, `""`) + `"`
 }
 
 // ViewDigest returns what a plan stores of a view's Definition.

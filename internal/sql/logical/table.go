@@ -41,6 +41,8 @@ type Table struct {
 	Changes bool
 	// InsertsOnly is set for a table that lacks an identity, and is declared to have only inserts.
 	InsertsOnly bool
+	// Only is set for a table of a database until a query reads it without ONLY.
+	Only bool
 	// Computed has the expressions of generated columns by position. They refer to the table's other columns.
 	Computed map[int]*planv1.Expr
 	// EventTime is nil unless the rows of a source have event time.

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -140,9 +141,13 @@ func (t *reading) describe() (*planv1.Relation, error) {
 			return nil, refusal.At(t.offset, "0A000", "cannot read the column %q of %q: %s", t.Columns[i].Name, t.Name, why)
 		}
 	}
+	var children []string
+	if !t.Only {
+		children = logical.Map(t.Children, catalog.Name.Quoted)
+	}
 	return &planv1.Relation{
 		Schema: t.Schema, Name: t.Name, Columns: pick(t.Columns, t.columns), Key: uints(logical.Map(ints(t.Key), t.columns.position)),
-		Changes: t.Changes, InsertsOnly: t.InsertsOnly, Generated: t.generated,
+		Changes: t.Changes, InsertsOnly: t.InsertsOnly, Generated: t.generated, Only: t.Only, Children: children,
 	}, nil
 }
 

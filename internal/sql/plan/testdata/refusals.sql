@@ -38,7 +38,6 @@ SELECT ^$1 -- no parameter
 SELECT ^1 INTO t -- SELECT INTO
 SELECT ^1 FROM orders FOR UPDATE -- FOR UPDATE
 SELECT 1 FROM ^locking -- in the view "locking"
-SELECT 1 FROM ONLY ^orders -- ONLY
 SELECT 1 FROM ^shop.public.orders -- with a database
 SELECT 1 FROM orders TABLESAMPLE ^SYSTEM (1) -- TABLESAMPLE
 SELECT 1 FROM orders FULL JOIN LATERAL (SELECT ^id) x ON true -- INNER or LEFT

@@ -129,7 +129,6 @@ func keys(t *testing.T, db *postgrestest.Server) {
 
 func unfollowable(t *testing.T, db *postgrestest.Server) {
 	db.Query(t, `CREATE UNLOGGED TABLE unlogged (id int PRIMARY KEY); CREATE MATERIALIZED VIEW stored AS SELECT 1;
-		CREATE TABLE base (id int PRIMARY KEY); CREATE TABLE heir () INHERITS (base);
 		CREATE TABLE parted (id int PRIMARY KEY) PARTITION BY LIST (id); CREATE UNLOGGED TABLE part PARTITION OF parted DEFAULT;
 		CREATE TABLE policed (id int PRIMARY KEY); ALTER TABLE policed ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY;
 		CREATE VIEW filtered AS TABLE policed; CREATE TABLE loose (id int) PARTITION BY LIST (id); ALTER TABLE loose REPLICA IDENTITY FULL;
@@ -137,7 +136,7 @@ func unfollowable(t *testing.T, db *postgrestest.Server) {
 		CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE far (id int) SERVER s`)
 	d := open(t, db.URL())
 	for name, want := range map[string]string{
-		"unlogged": "SET LOGGED", "stored": "materialized view", "base": "inherit", "parted": "public.part SET LOGGED", "policed": "row security",
+		"unlogged": "SET LOGGED", "stored": "materialized view", "parted": "public.part SET LOGGED", "policed": "row security",
 		"filtered": "row security", "secret": "GRANT SELECT", "lent": "must own", "far": "foreign table", "pg_class": "of the system",
 		"loose": "would not inherit",
 	} {

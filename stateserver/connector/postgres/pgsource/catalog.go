@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
@@ -24,6 +25,8 @@ type table struct {
 	PartlyPublished bool
 	// Parts holds the table itself, and then its partitions at all levels.
 	Parts []part
+	// Children names the tables that inherit directly from this one, except for temporary ones, which other sessions do not see.
+	Children []catalog.Name
 	// Grown is set if the slot has named a partition that Parts lacks.
 	Grown bool
 	// Types holds the labels of the enums and the composite types that the columns have, at any depth.
@@ -85,7 +88,8 @@ tree (oid, depth, link, attachments, born) AS (
 	SELECT inhrelid, depth + 1, i.xmin::text, attachments || i.xmin::text::int8, born AND EXISTS (
 		SELECT FROM pg_attribute a JOIN pg_attribute s ON s.attrelid = a.attrelid AND s.attnum = -1
 		WHERE a.attrelid = inhrelid AND a.attnum > 0 AND NOT a.attisdropped AND a.xmin = s.xmin AND a.cmin = s.cmin)
-	FROM tree JOIN pg_inherits i ON inhparent = tree.oid WHERE to_json(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true'),
+	FROM tree JOIN pg_inherits i ON inhparent = tree.oid WHERE to_json(i) ->> 'inhdetachpending' IS DISTINCT FROM 'true'
+		AND (SELECT relispartition FROM pg_class WHERE oid = inhrelid)),
 used (attname, type) AS (
 	SELECT attname, atttypid FROM root JOIN pg_attribute ON attrelid = root.oid WHERE attnum > 0 AND atttypid >= 16384
 	UNION
@@ -96,7 +100,10 @@ used (attname, type) AS (
 	WHERE inside >= 16384)
 SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relkind AS kind, has_table_privilege(c.oid, 'SELECT') AS readable,
 	row_security_active(c.oid) AS policed, pg_has_role(c.relowner, 'USAGE') AS owned, NOT k.indimmediate AS deferrable,
-	c.relkind = 'r' AND EXISTS (SELECT FROM tree WHERE depth > 0) AS inherited,
+	c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS inherited,
+	ARRAY(SELECT json_build_object('schema', s.nspname, 'name', h.relname)
+		FROM pg_inherits JOIN pg_class h ON h.oid = inhrelid JOIN pg_namespace s ON s.oid = h.relnamespace
+		WHERE inhparent = c.oid AND c.relkind = 'r' AND h.relpersistence <> 't' ORDER BY s.nspname, h.relname) AS children,
 	EXISTS (SELECT FROM tree JOIN pg_publication_rel r ON prrelid = tree.oid WHERE to_json(r) ->> 'prattrs' IS NOT NULL)
 		OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped) AND EXISTS (
 			SELECT FROM pg_publication p WHERE to_json(p) ->> 'pubgencols' = 'n' AND EXISTS (
@@ -167,6 +174,14 @@ func (c *config) describeAll(ctx context.Context, db *session) (all []*table, _ 
 func (c *config) user() string { return quote(c.database.User()) }
 
 func (t *table) partitioned() bool { return t.Kind == "p" }
+
+// alone returns the table's name for a statement that must not reach the tables that inherit from it.
+func (t *table) alone() string {
+	if t.Inherited || t.plan != nil && t.plan.Only && !t.partitioned() {
+		return "ONLY " + t.Name
+	}
+	return t.Name
+}
 
 // xmin returns the expression for the transaction that has written a row. It is null if the user may read only some columns.
 func (t *table) xmin() string {

@@ -81,7 +81,7 @@ func (t *followed) lookUp(c *change) string {
 	for _, f := range c.missing() {
 		columns = append(columns, quote(f.column))
 	}
-	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", strings.Join(columns, ", "), t.Name, t.equal(t.keyColumns(), t.keyOf("$%d", 1)))
+	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", strings.Join(columns, ", "), t.alone(), t.equal(t.keyColumns(), t.keyOf("$%d", 1)))
 }
 
 // readValues runs the queries of lookUp, and adapts their number to the size of the values.

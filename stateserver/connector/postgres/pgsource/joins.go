@@ -164,7 +164,7 @@ func (r *reader) limitReading(ctx context.Context, t *followed) error {
 	if c.whole || t.Reading.End != nil || r.joins.settled == nil || 2*c.unsettled <= len(c.records) {
 		return nil
 	}
-	sql := fmt.Sprintf("SELECT %s FROM %s ORDER BY %s DESC LIMIT 1", t.keyList(), t.Name, strings.Join(t.keyColumns(), " DESC, "))
+	sql := fmt.Sprintf("SELECT %s FROM %s ORDER BY %s DESC LIMIT 1", t.keyList(), t.alone(), strings.Join(t.keyColumns(), " DESC, "))
 	return r.db.each(ctx, sql, nil, func(values [][]byte) {
 		if slices.ContainsFunc(values, t.current.illegible) { // the state cannot hold this key
 			return

@@ -63,7 +63,7 @@ func (t *table) chunkQuery(columns string, progress *reading, limit int) string 
 	order := fmt.Sprintf("ORDER BY %s LIMIT %d", t.keyList(), limit)
 	var queries []string
 	for _, condition := range ranges {
-		queries = append(queries, fmt.Sprintf("SELECT %s FROM %s WHERE %s %s", columns, t.Name, condition+bound, order))
+		queries = append(queries, fmt.Sprintf("SELECT %s FROM %s WHERE %s %s", columns, t.alone(), condition+bound, order))
 	}
 	if len(queries) == 1 {
 		return queries[0]

@@ -73,7 +73,7 @@ func (c *config) readPublication(ctx context.Context, db *session, tables []*tab
 // checkMember refuses a publication that leaves out rows of a table, or columns that the job may need.
 func (c *config) checkMember(t *table, m member) error {
 	name := quote(c.publication())
-	all := fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.Name)
+	all := fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s; ALTER PUBLICATION %[1]s ADD TABLE %[2]s;", name, t.alone())
 	switch {
 	case m.Filtered:
 		return needsUserAfterGap(gapPublication, t, "the publication %s has only some rows of %s; filter them in the program, and run: %s", name, t.Name, all)
@@ -125,7 +125,7 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 			return "", err
 		}
 		if !published {
-			missing, may, unpublished = append(missing, t.Name), may && t.Owned, t
+			missing, may, unpublished = append(missing, t.alone()), may && t.Owned, t
 		}
 	}
 	list := strings.Join(missing, ", ")
@@ -205,7 +205,7 @@ func (c *config) withdraw(ctx context.Context, db *session, refusal unpublishabl
 	if _, published := p.Members[refusal.table.OID]; !published || !p.Owned || c.Publication != "" {
 		return refusal
 	}
-	err = db.exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", quote(c.name), refusal.table.Name))
+	err = db.exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", quote(c.name), refusal.table.alone()))
 	if err != nil && !mayLast(err) {
 		return err
 	}
@@ -214,12 +214,12 @@ func (c *config) withdraw(ctx context.Context, db *session, refusal unpublishabl
 
 // brokenQuery lists the tables of a publication whose updates fail because their replica identity has an unpublished generated column.
 // It finds none before PostgreSQL 18, or if the user may not alter the publication.
-const brokenQuery = `SELECT string_agg(DISTINCT prrelid::regclass::text, ', ') FILTER (WHERE attgenerated = 'v') AS virtual,
+const brokenQuery = `SELECT string_agg(DISTINCT concat('ONLY ', prrelid::regclass), ', ') FILTER (WHERE attgenerated = 'v') AS virtual,
 	bool_or(attgenerated = 's' AND to_json(p) ->> 'pubgencols' = 'n') AS stored
 FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid, LATERAL (
 	WITH RECURSIVE tree (oid) AS (VALUES (prrelid) UNION ALL SELECT inhrelid FROM tree JOIN pg_inherits ON inhparent = tree.oid) TABLE tree) tree
 JOIN pg_class c ON c.oid = tree.oid AND relkind = 'r' JOIN pg_attribute ON attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped
-WHERE pubname = $1 AND to_json(p) ->> 'pubgencols' IS NOT NULL AND pg_has_role(pubowner, 'USAGE') AND ` + mayWrite + `
+WHERE pubname = $1 AND (c.oid = prrelid OR relispartition) AND to_json(p) ->> 'pubgencols' IS NOT NULL AND pg_has_role(pubowner, 'USAGE') AND ` + mayWrite + `
 	AND (relreplident = 'f' OR EXISTS (SELECT FROM pg_index WHERE indrelid = c.oid AND attnum = ANY (indkey)
 		AND CASE relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END))`
 

@@ -24,7 +24,10 @@ const (
 		INSERT INTO t VALUES (1, 1), (2, 2)`
 	partedTable = `CREATE TABLE t (id int PRIMARY KEY, n int) PARTITION BY LIST (id); CREATE TABLE one PARTITION OF t FOR VALUES IN (1);
 		CREATE TABLE two (LIKE t); INSERT INTO t VALUES (1, 1); INSERT INTO two VALUES (2, 2)`
-	swapColumns  = "ALTER TABLE t RENAME n TO x; ALTER TABLE t RENAME unused TO n; ALTER TABLE t RENAME x TO unused; "
+	swapColumns = "ALTER TABLE t RENAME n TO x; ALTER TABLE t RENAME unused TO n; ALTER TABLE t RENAME x TO unused; "
+	// The children have no replica identity, so their updates would fail if they were published with their parent.
+	children     = "; CREATE TABLE child () INHERITS (t); CREATE TABLE second () INHERITS (t); INSERT INTO child VALUES (5)"
+	parentTable  = "CREATE TABLE t (id int PRIMARY KEY, unused int); INSERT INTO t VALUES (1)" + children
 	keylessTable = "CREATE TABLE t (unused int); INSERT INTO t VALUES (1), (1), (2)"
 	fullTable    = keylessTable + "; ALTER TABLE t REPLICA IDENTITY FULL"
 )
@@ -51,6 +54,8 @@ var healedCases = map[string]struct {
 	"NewAndEmptied":   {partedTable, "CREATE TABLE three PARTITION OF t DEFAULT; INSERT INTO t VALUES (3, 3); TRUNCATE three", 1},
 	"Attached":        {partedTable, "ALTER TABLE t ATTACH PARTITION two DEFAULT; UPDATE t SET n = 0", 1},
 	"Detached":        {partedTable, "ALTER TABLE t DETACH PARTITION one", 1},
+	"Parent":          {parentTable, "UPDATE t SET id = id + 1; TRUNCATE child", 0},
+	"KeylessParent":   {fullTable + children, "UPDATE t SET unused = 7", 0},
 	"NoColumns":       {fullTable, "UPDATE t SET unused = 3 WHERE unused = 2; DELETE FROM t WHERE unused = 1; INSERT INTO t VALUES (4)", 0},
 	"SwappedAndBack":  {plainTable, swapColumns + "UPDATE t SET s = 'x', n = 7; " + swapColumns, 1},
 	"ReplacedAndBack": {plainTable, "ALTER TABLE t RENAME i TO x; ALTER TABLE t ADD i interval; UPDATE t SET n = 7; ALTER TABLE t DROP i; ALTER TABLE t RENAME x TO i", 1},
@@ -62,14 +67,16 @@ var healedCases = map[string]struct {
 
 // P15. After each of these, the table's updates must still work.
 var rebuiltCases = map[string]struct{ table, statement string }{
-	"Dropped":   {plainTable, "ALTER TABLE t DROP n"},
-	"Retyped":   {plainTable, "ALTER TABLE t ALTER n TYPE text; UPDATE t SET n = 'x'"},
-	"Collated":  {plainTable, `ALTER TABLE t ALTER s TYPE text COLLATE "POSIX"`},
-	"Nullable":  {plainTable, "ALTER TABLE t ALTER n DROP NOT NULL"},
-	"OtherKey":  {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)"},
-	"NoKey":     {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey"},
-	"NotFull":   {fullTable, "ALTER TABLE t REPLICA IDENTITY DEFAULT"},
-	"Reordered": {plainTable, "ALTER TYPE mood RENAME VALUE 'sad' TO 'x'; ALTER TYPE mood ADD VALUE 'sad'"},
+	"Dropped":    {plainTable, "ALTER TABLE t DROP n"},
+	"Retyped":    {plainTable, "ALTER TABLE t ALTER n TYPE text; UPDATE t SET n = 'x'"},
+	"Collated":   {plainTable, `ALTER TABLE t ALTER s TYPE text COLLATE "POSIX"`},
+	"Nullable":   {plainTable, "ALTER TABLE t ALTER n DROP NOT NULL"},
+	"OtherKey":   {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey, ADD PRIMARY KEY (n)"},
+	"NoKey":      {plainTable, "ALTER TABLE t DROP CONSTRAINT t_pkey"},
+	"FirstChild": {plainTable, "CREATE TABLE child () INHERITS (t)"},
+	"LostChild":  {parentTable, "ALTER TABLE second NO INHERIT t"},
+	"NotFull":    {fullTable, "ALTER TABLE t REPLICA IDENTITY DEFAULT"},
+	"Reordered":  {plainTable, "ALTER TYPE mood RENAME VALUE 'sad' TO 'x'; ALTER TYPE mood ADD VALUE 'sad'"},
 }
 
 func TestSQL(t *testing.T) {

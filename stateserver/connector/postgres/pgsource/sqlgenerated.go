@@ -133,7 +133,7 @@ func (t *table) probeStoredValues(ctx context.Context, db *session) (stale error
 	if t.staleColumn() == "" {
 		return nil
 	}
-	sql := fmt.Sprintf("SELECT i FROM (SELECT %s FROM %s LIMIT 10000) q (i) WHERE i IS NOT NULL LIMIT 1", t.staleColumn(), t.Name)
+	sql := fmt.Sprintf("SELECT i FROM (SELECT %s FROM %s LIMIT 10000) q (i) WHERE i IS NOT NULL LIMIT 1", t.staleColumn(), t.alone())
 	err := db.each(ctx, sql, nil, func(values [][]byte) { stale = t.staleError(values[0]) })
 	return cmp.Or(err, stale)
 }

@@ -66,6 +66,8 @@ func (in *Inspector) Describe(ctx context.Context, out *catalog.Table) error {
 	if t.Kind == "v" {
 		return in.describeView(ctx, out)
 	}
+	out.Children = t.Children
+	out.Partitioned = t.partitioned()
 	setKey(out, t)
 	out.MayGetIdentity = out.LacksIdentity && in.config.Publication == "" && t.mayGetIdentity()
 	err = in.check(ctx, t, out)

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -80,6 +81,9 @@ func (c *sqlRules) describe(ctx context.Context, db *session, name string) (*tab
 	if err := t.takePlannedKey(); err != nil {
 		return nil, err
 	}
+	if !t.plan.Only && !slices.EqualFunc(t.Children, t.plan.Children, func(now catalog.Name, was string) bool { return now.Quoted() == was }) {
+		return nil, needsRebuild("the tables that inherit from %s have changed", t.Name)
+	}
 	t.labels = map[string][]string{}
 	for i, now := range columns {
 		if now.Type.Kind == planv1.Kind_KIND_ENUM && t.plan.uses(now.Name) {
@@ -126,8 +130,6 @@ func (c *config) checkFollowable(t *table) error {
 		return needsUser("%s is a foreign table, or another relation whose changes are not in the write-ahead log; name an ordinary or partitioned table", t.Name)
 	case t.OID < firstUserOID:
 		return needsUser("%s is a table of the system, whose changes cannot be published", t.Name)
-	case t.Inherited:
-		return inheritedTable(t)
 	case t.Policed:
 		return c.policedTable(t)
 	case !t.Readable && !slices.ContainsFunc(t.Columns, func(c column) bool { return c.Readable }):

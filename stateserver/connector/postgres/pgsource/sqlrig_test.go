@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -57,6 +58,7 @@ func (j *sqlJob) rebuild(tables string) {
 		columns := slices.DeleteFunc(table.Columns, func(c *planv1.Column) bool { return strings.HasPrefix(c.Name, "unused") })
 		j.relations = append(j.relations, &planv1.Relation{
 			Schema: table.Schema, Name: name, Columns: columns, Key: table.Key, InsertsOnly: table.LacksIdentity, Generated: table.Generated,
+			Children: logical.Map(table.Children, catalog.Name.Quoted),
 		})
 		j.savedReplica = append(j.savedReplica, map[string][]string{})
 	}
@@ -188,6 +190,9 @@ func (j *sqlJob) truth() (all []string) {
 			names = append(names, quote(c.Name))
 		}
 		sql := fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), r.Name)
+		if len(r.Children) > 0 {
+			sql += " WHERE tableoid = '" + r.Name + "'::regclass"
+		}
 		require.NoError(j.t, (&session{j.pg}).each(j.t.Context(), sql, nil, func(values [][]byte) { all = append(all, fmt.Sprintf("%s%s", r.Name, values)) }))
 	}
 	slices.Sort(all)

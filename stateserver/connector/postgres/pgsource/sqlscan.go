@@ -58,7 +58,7 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	s.guard.pg.Exec(context.Background(), fmt.Sprintf(guardLoop, process.PID))
 	defer s.watch(ctx)()
 	_, names := t.current.blankRow()
-	s.rows = s.db.pg.ExecParams(context.Background(), fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.Name), nil, nil, nil, nil)
+	s.rows = s.db.pg.ExecParams(context.Background(), fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), nil, nil, nil, nil)
 	s.table = t
 	t.Reading.Snapshot = seen
 	r.state.Seen = max(r.state.Seen, seen.End)
