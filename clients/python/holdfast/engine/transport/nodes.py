@@ -19,6 +19,7 @@ import grpc
 from holdfast.errors import JobProgramError
 
 from .bearer import Bearer
+from .channels import Channels
 
 DEFAULT_ADDRESS = "127.0.0.1:7070"
 LOCAL_VERSION = 1
@@ -70,6 +71,7 @@ class Nodes:
         self._slots = 0  # that have had their turn
         self._neighbours = 1  # how many consecutive slots start at the same node
         self._job = ""  # set if the slots of all its processes start at the same node
+        self.channels = Channels(self.connect)  # for the streams of slots
         self._bearer = Bearer.from_environment()
         if self._bearer and (plain := [address for address in known if not self._is_private(address)]):
             raise JobProgramError(

@@ -20,6 +20,7 @@ from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
 from holdfast.errors import Details
 
+from .channels import Channels
 from .nodes import Nodes
 
 RUN = "/holdfast.v1.OperatorService/Run"
@@ -50,8 +51,9 @@ class Held(NamedTuple):
 class Stream:
     """One stream of the Run RPC. Messages are sent in order. If the stream has ended, messages are dropped."""
 
-    def __init__(self, address: str, channel: grpc.Channel, hello: pb.Hello, beat: Callable[[Stream], int]) -> None:
-        self.address, self.channel, self.ended, self._send_beat = address, channel, threading.Event(), beat
+    def __init__(self, address: str, channels: Channels, hello: pb.Hello, beat: Callable[[Stream], int]) -> None:
+        self.address, self.ended, self._send_beat = address, threading.Event(), beat
+        self._channels, self.channel = channels, channels.acquire(address)
         self.heard, self.timeout, self.interval = time.monotonic(), SESSION_TIMEOUT, 0.0
         self.takes_reports = False
         self.leaves_for = ""  # the node to move to, once it is connected
@@ -84,7 +86,8 @@ class Stream:
     def end(self) -> None:
         self.ended.set()
         self.half_close()
-        self.channel.close()
+        self.call.cancel()
+        self._channels.release(self.address, self.channel)
 
     def leave(self) -> None:
         """Half-closes the stream, which ends once the host has received the pending messages (3.6)."""
@@ -102,7 +105,7 @@ class Stream:
         except grpc.RpcError:
             pass  # the stream has ended in any case
         timer.cancel()
-        self.channel.close()
+        self._channels.release(self.address, self.channel)
 
     def _beat(self) -> None:
         """Sends heartbeats, and ends the stream if the heartbeats are not echoed (3.3)."""
@@ -246,7 +249,7 @@ class Session:
         if self.held.attempt:
             hello.resume.attempt = self.held.attempt
         self._assigning = None
-        stream = self.stream = Stream(address, self.nodes.connect(address), hello, self.beat)
+        stream = self.stream = Stream(address, self.nodes.channels, hello, self.beat)
         try:
             for message in stream.call:
                 if self._handle(stream, message):
