@@ -86,6 +86,9 @@ func TestDriver_ARestingJobTakesFewerCheckpoints(t *testing.T) {
 			l.streams["n1"][0].RestingToken = l.on("s1").Token
 			l.pass(20 * time.Second)
 			l.triggered(0)
+			if !l.d.Rests(l.now, l.M.View) {
+				t.Fatal("the driver does not rest with its only job")
+			}
 			if wakes {
 				l.streams["n1"][0].RestingToken = 0
 			} else {
@@ -93,6 +96,9 @@ func TestDriver_ARestingJobTakesFewerCheckpoints(t *testing.T) {
 			}
 			l.pass(time.Second)
 			l.triggered(1)
+			if wakes && l.d.Rests(l.now, l.M.View) {
+				t.Fatal("the driver rests while its job works")
+			}
 		})
 	}
 }
