@@ -84,3 +84,16 @@ func TestRepair_FollowsAPromotedStandbyToItsAddress(t *testing.T) {
 	r.submit("totals", "DROP MATERIALIZED VIEW totals")
 	expectNothingLeft(t, r.db)
 }
+
+func TestRestore_CreatesNothingMeanwhile(t *testing.T) {
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, "CREATE TABLE items (id int PRIMARY KEY)")
+	r.submit("counted", "CREATE MATERIALIZED VIEW counted AS SELECT count(*) FROM items")
+	r.awaitCurrent("the start")
+	for _, object := range []string{"PUBLICATION " + r.db.Query(t, "SELECT pubname FROM pg_publication")[0], "TABLE holdfast_markers"} {
+		r.await("the start of a restore", "SET application_name = pg_restore; DROP "+object+"; INSERT INTO items SELECT count(*) FROM items RETURNING true")
+		r.await("the job to wait", "SELECT error LIKE '%while pg_restore is connected%' FROM holdfast_status")
+		r.session.close()
+		r.await("the view to heal", "SELECT count = (SELECT count(*) FROM items) AND state = 'current' FROM counted, holdfast_status")
+	}
+}

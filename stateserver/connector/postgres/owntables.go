@@ -49,6 +49,10 @@ func (t ownTable) ensure(ctx context.Context, db *connection) error {
 	if ok, err := db.holds(ctx, suffices, t.name); ok || err != nil {
 		return err
 	}
+	restoring := &publish.Problem{Transient: true, Prompt: true, Message: fmt.Sprintf("the table %s is not created while pg_restore is connected", t.name)}
+	if err := expect(ctx, db, restoring, "NOT "+IsRestoring); err != nil {
+		return err
+	}
 	create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", t.name, t.columns)
 	switch err := db.exec(ctx, create); {
 	case hasCode(err, noPrivilege, noSchema):
@@ -59,6 +63,9 @@ func (t ownTable) ensure(ctx context.Context, db *connection) error {
 		return err
 	}
 }
+
+// IsRestoring is the condition that pg_restore is connected. It would fail on any object of its dump that Holdfast creates meanwhile.
+const IsRestoring = "EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'pg_restore')"
 
 // noMarker is the version of a marker that does not exist.
 const noMarker = "none"

@@ -108,7 +108,7 @@ func (r *Registry) install(ctx context.Context) error {
 	if err == nil {
 		err = owners.ensureUsable(ctx, r.db)
 	}
-	if p, refused := errors.AsType[*publish.Problem](err); refused {
+	if p, refused := errors.AsType[*publish.Problem](err); refused && !p.Transient {
 		return fmt.Errorf("%w: %s", ErrNoRegistry, p.Message)
 	}
 	if err != nil {

@@ -13,7 +13,7 @@ type Findings struct {
 	Rival *RivalError
 	// Doubts says which tables may differ from their queries, and why.
 	Doubts []string
-	// Restoring is set while pg_restore is connected. It would fail on any object that Holdfast creates meanwhile.
+	// Restoring is set while pg_restore is connected.
 	Restoring bool
 }
 
@@ -24,7 +24,7 @@ func (f *Findings) Add(other Findings) {
 
 // attendQuery shows the time in the name of the session, which costs no write.
 const attendQuery = `SELECT set_config('application_name', concat('holdfast owner ', ` + clusterJob + `, ' ', date_part('epoch', now())::int8), NOT $2::bool),
-	EXISTS (SELECT FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'pg_restore') AS restoring,
+	` + IsRestoring + ` AS restoring,
 	has_table_privilege(to_regclass('holdfast_owners'), 'UPDATE') AND has_table_privilege(to_regclass('holdfast_targets'), 'SELECT') AS installed FROM me`
 
 const standingQuery = `SELECT (SELECT count(*) FROM holdfast_owners o WHERE (o.cluster, o.job, o.slots) = (me.cluster, me.job, me.slots)

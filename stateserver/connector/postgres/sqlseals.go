@@ -190,12 +190,13 @@ func (t *target) ifAllowed(ctx context.Context, what string, create func() error
 		return false, err
 	}
 	err := create()
+	problem, isProblem := errors.AsType[*publish.Problem](err)
 	switch {
 	case err == nil:
 		return true, t.db.exec(ctx, "RELEASE optional")
 	case hasCode(err, "23505", "42723"): // another sink has just created it
 		return false, publish.ErrRetry
-	case !hasCode(err, noPrivilege, lockNotAvailable) && !errors.As(err, new(*publish.Problem)):
+	case !hasCode(err, noPrivilege, lockNotAvailable) && (!isProblem || problem.Transient):
 		return false, err
 	}
 	t.db.refused = append(t.db.refused, what)

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
 // publication is what the catalog says about the source's publication.
@@ -175,6 +177,10 @@ func (c *config) ensurePublication(ctx context.Context, db *session, s server, t
 		}
 		if statements == "" {
 			return c.readPublication(ctx, db, tables)
+		}
+		var found struct{ Restoring bool }
+		if err := db.get(ctx, &found, "SELECT "+postgres.IsRestoring+" AS restoring"); err != nil || found.Restoring {
+			return publication{}, cmp.Or[error](err, waiting("the publication is not changed while pg_restore is connected"))
 		}
 		if err := db.exec(ctx, briefly+statements); err != nil && !hasCode(err, duplicateObject, uniqueViolation) { // a zombie was faster
 			return publication{}, err
