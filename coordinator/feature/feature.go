@@ -97,6 +97,7 @@ const (
 	OwnPolicies      Feature = 12 // a job that skips records does not skip one whose failure the program has reported
 
 	SQLRebuilds Feature = 13 // a SQL job stores its script, and is rebuilt by a take-over
+	SQLAnyView  Feature = 13 // a plan has arrays, functions that return rows, and parts that its database computes
 
 	ProgramDefaults Feature = 13 // a job names the release whose behaviour its program has
 	QuietRanges     Feature = 13 // the replication slot of a stopped job moves past log that has no changes for the job

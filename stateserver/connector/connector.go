@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -33,6 +34,16 @@ type Spec struct {
 	// SQL is the operator of the source, or the gate of the sink, in the plan of a SQL job. It is set only for Open and Probe, and is nil
 	// for a program.
 	SQL *planv1.Operator
+	// Recomputing is set when the source of a SQL job is opened for reading.
+	Recomputing Recomputing
+}
+
+// Recomputing limits the work that the recomputed views of a SQL job cause in their database.
+type Recomputing struct {
+	// Share is the part of one connection's time that they may use.
+	Share float64
+	// Interval is the least time between two runs of a query whose inputs are not watched. Timeout limits one run.
+	Interval, Timeout time.Duration
 }
 
 // Joins says how a source keeps its records in order with those of other sources, which may read the same database.

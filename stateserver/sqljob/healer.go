@@ -74,7 +74,7 @@ func (v *supervisor) heal(ctx context.Context, d *holdfastv1.JobDescription, own
 		return
 	}
 	v.obstacle = ""
-	if err := v.repair(ctx, d, t); err != nil && (t != stalled || errors.As(err, new(*refusal.Error))) {
+	if err := v.repair(ctx, d, t); err != nil && (t != stalled || errors.As(err, new(*refusal.Error)) || errors.As(err, new(manualRebuild))) {
 		v.obstacle = obstacleText(err)
 	}
 	v.visitedAt = time.Time{}

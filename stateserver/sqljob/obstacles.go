@@ -64,6 +64,8 @@ func sourceOfView(parts []*planv1.Operator, gate *planv1.Operator, r *planv1.Res
 			return nil, "it has a lookup, whose result depends on when each row arrived"
 		case o.GetClock() != nil:
 			return nil, "it uses now(), which has another value in the database"
+		case o.GetSource().GetRecomputation() != nil:
+			return nil, "it is recomputed, so it has the database's own answer of an earlier moment"
 		case c == nil:
 		case o.GetSource().GetEncoding() != planv1.Encoding_ENCODING_TUPLES:
 			return nil, fmt.Sprintf("it reads %s from a topic or from files, which the database does not have", o.GetSource().GetRelations()[0].GetName())

@@ -144,6 +144,9 @@ func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := x.checkVersion(script.Plan); err != nil {
+		return nil, err
+	}
 	for _, warning := range script.Warnings {
 		x.warn(d, warning)
 	}

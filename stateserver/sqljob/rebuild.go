@@ -38,6 +38,9 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 		if s := o.GetSource(); s != nil {
 			s.Views, s.Assumptions = nil, nil
 		}
+		for _, q := range o.GetSource().GetRecomputation().GetQueries() {
+			q.Reasons, q.Periodic = nil, ""
+		}
 		if t := o.GetSource().GetEventTime(); t != nil {
 			t.OutOfOrdernessMs = 0
 		}

@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -104,13 +106,25 @@ func (x *submission) repair(ctx context.Context, old *stored, t trouble) (replac
 	case !slices.Equal(next.resultNames(), old.resultNames()):
 		return false, fmt.Errorf("its script would now write to %s; restore the search path", strings.Join(next.resultNames(), ", "))
 	case t == diverged || !fits:
-		if err := checkRecomputable(next); err != nil {
+		if err := cmp.Or(checkRecomputable(next), checkModes(next, old)); err != nil {
 			return false, manualRebuild{err}
 		}
 		old = nil
 	}
 	x.repairs = true
 	return true, x.submit(ctx, next, old)
+}
+
+// checkModes leaves it to the user to give up an incremental view. Otherwise the middle of a migration could make it slow for good.
+func checkModes(next, old *stored) error {
+	was := plan.Views(old.plan)
+	for _, v := range plan.Views(next.plan) {
+		if v.Query != nil && slices.Contains(was, plan.View{Name: v.Name}) {
+			return fmt.Errorf("%s can no longer be incremental: %s. The job continues once the database fits again, "+
+				"or when you submit its script with --rebuild, which lets the database recompute the view", v.Name.Name, v.Query.Reasons[0])
+		}
+	}
+	return nil
 }
 
 // inputsOf returns the names of the tables and views that a plan reads.

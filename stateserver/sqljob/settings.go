@@ -6,11 +6,15 @@ import (
 	"log/slog"
 	"maps"
 	"strconv"
+	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
+	"github.com/holdfast-io/holdfast/internal/flinkunits"
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
 const (
@@ -30,8 +34,9 @@ var defaultSettings = map[string]string{
 // jobSettings are the settings of a job.
 type jobSettings struct {
 	*job.Environment
-	options relational.Options
-	notes   []string
+	options     relational.Options
+	recomputing connector.Recomputing
+	notes       []string
 }
 
 // readSettings reads the settings of SET, and those that override them.
@@ -44,6 +49,9 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 		if s.options.MaxPairs, err = strconv.ParseInt(text, 10, 64); err != nil || s.options.MaxPairs < 1 {
 			return s, fmt.Errorf("%s must be a whole number of at least 1, got %.40q", maxPairsKey, text)
 		}
+	}
+	if s.recomputing, err = takeRecomputing(all); err != nil {
+		return s, err
 	}
 	loaded := config.Load(config.Sources{Reader: config.ForProgram, Program: all})
 	s.notes = loaded.Notes
@@ -62,4 +70,31 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 		return s, errors.New("name a savepoint with --from-savepoint, not with SET")
 	}
 	return s, nil
+}
+
+var defaultRecomputing = connector.Recomputing{Share: 0.1, Interval: 5 * time.Second, Timeout: time.Hour}
+
+// takeRecomputing removes the settings of recomputed views from `all`. The planner has checked the mode.
+func takeRecomputing(all map[string]string) (r connector.Recomputing, err error) {
+	const shareKey = "sql.recompute.share"
+	r = defaultRecomputing
+	delete(all, bind.ModeSetting)
+	if text, given := all[shareKey]; given {
+		delete(all, shareKey)
+		r.Share, err = strconv.ParseFloat(text, 64)
+		if valid := r.Share >= 0.001 && r.Share <= 1; err != nil || !valid {
+			return r, fmt.Errorf("%s must be a number from 0.001 to 1, got %.40q", shareKey, text)
+		}
+	}
+	for key, to := range map[string]*time.Duration{"sql.recompute.interval": &r.Interval, "sql.recompute.timeout": &r.Timeout} {
+		text, given := all[key]
+		if !given {
+			continue
+		}
+		delete(all, key)
+		if *to, err = flinkunits.ParseDuration(text); err != nil || *to < time.Second {
+			return r, fmt.Errorf("%s must be a duration of at least 1 s, got %.40q", key, text)
+		}
+	}
+	return r, nil
 }

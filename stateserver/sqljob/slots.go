@@ -98,7 +98,7 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 		if o.GetSource() == nil || relational.FromProgram(o) {
 			continue
 		}
-		if cfg.Sources[o.GetUid()], err = openSource(ctx, s.node, s.spec.GetName(), o); err != nil {
+		if cfg.Sources[o.GetUid()], err = openSource(ctx, s.node, s.spec.GetName(), o, given.recomputing); err != nil {
 			return err
 		}
 	}

@@ -101,13 +101,14 @@ func withEdition(properties map[string]string) map[string]string {
 }
 
 // openSource returns the source of an operator. VALUES have one empty record, at which the operator emits their rows.
-func openSource(ctx context.Context, node Node, name string, o *planv1.Operator) (source.Source, error) {
+func openSource(ctx context.Context, node Node, name string, o *planv1.Operator, limits connector.Recomputing) (source.Source, error) {
 	c := o.GetSource().GetConnector()
 	if c == nil {
 		return givensource.Source{{LeaderEpoch: -1}}, nil
 	}
 	return node.Source(ctx, name, connector.Spec{
 		Connector: c.GetName(), Topics: c.GetTopics(), Properties: withEdition(c.GetProperties()), Owner: connector.Owner{OperatorUID: o.GetUid()}, SQL: o,
+		Recomputing: limits,
 	})
 }
 
@@ -118,7 +119,7 @@ func (x *submission) describeSource(ctx context.Context, planned *planv1.Operato
 	if err := checkSecrets(planned.GetSource().GetConnector().GetProperties()); err != nil {
 		return err
 	}
-	src, err := openSource(ctx, x.node, x.response.Name, planned)
+	src, err := openSource(ctx, x.node, x.response.Name, planned, defaultRecomputing)
 	if err != nil {
 		return err
 	}

@@ -3,10 +3,12 @@ package sqljob
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
@@ -120,4 +122,17 @@ func maintaining(spec *holdfastv1.JobSpec) *stored {
 		return nil
 	}
 	return s
+}
+
+// lateView says why a recomputed view is late, or returns "".
+func lateView(d *holdfastv1.JobDescription, s *stored) string {
+	for _, source := range jobview.Sources(d) {
+		recomputes := func(o *planv1.Operator) bool {
+			return o.Uid == source.OperatorUID && o.GetSource().GetRecomputation() != nil
+		}
+		if slices.ContainsFunc(s.plan.GetOperators(), recomputes) {
+			return source.Activity
+		}
+	}
+	return ""
 }

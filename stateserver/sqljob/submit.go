@@ -126,6 +126,7 @@ func (x *submission) run(ctx context.Context) error {
 func (x *submission) compile(ctx context.Context) (*stored, error) {
 	script, err := plan.Compile(ctx, plan.Request{
 		Text: x.request.GetText(), Job: x.response.Name, Database: x.request.GetDatabase(), Directory: x.request.GetDirectory(), Catalog: x.catalog,
+		Mode: x.request.GetSettings()[bind.ModeSetting],
 	})
 	if err != nil {
 		return nil, err
@@ -133,10 +134,13 @@ func (x *submission) compile(ctx context.Context) (*stored, error) {
 	x.response.Warnings = script.Warnings
 	switch {
 	case script.Explain:
-		x.response.Explanation = plan.Explain(script.Plan)
+		x.response.Explanation = plan.ExplainViews(script.Plan) + plan.Explain(script.Plan)
 		return nil, nil
 	case script.Plan == nil:
 		return nil, x.drop(ctx, script.Drop)
+	}
+	if err := x.checkVersion(script.Plan); err != nil {
+		return nil, err
 	}
 	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: definitionsOf(x.request.GetText(), script.Plan)}
 	s := &stored{plan: script.Plan, script: kept}
@@ -155,7 +159,7 @@ func (x *submission) compile(ctx context.Context) (*stored, error) {
 }
 
 func digestOf(r *holdfastv1.SubmitSqlRequest) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q", r.GetText(), r.GetDatabase())))
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q%s", r.GetText(), r.GetDatabase(), r.GetSettings()[bind.ModeSetting])))
 }
 
 func (x *submission) alive() bool {

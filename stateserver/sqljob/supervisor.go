@@ -93,8 +93,8 @@ type generation struct {
 	unheard   bool
 	visitedAt time.Time
 	reported  *holdfastv1.ResultStatus
-	// `obstacle` says why the last repair has failed.
-	obstacle string
+	// `obstacle` says why the last repair has failed, and `lateness` why a recomputed view is late.
+	obstacle, lateness string
 }
 
 func (v *supervisor) run(ctx context.Context) {
@@ -134,6 +134,7 @@ func (v *supervisor) look(ctx context.Context) (err error) {
 	}
 	own, late := v.progress.status(d, time.Now())
 	v.builds = v.builds && own.State != jobview.Current
+	v.lateness = lateView(d, v.plan)
 	if time.Since(v.visitedAt) >= visitEvery || v.complete(own).State != v.reported.GetState() {
 		v.visit(ctx, own, late)
 	}
@@ -150,6 +151,8 @@ func (v *supervisor) complete(own *holdfastv1.ResultStatus) *holdfastv1.ResultSt
 		return statusOf(jobview.Stopped, v.findings.Rival.Error())
 	case s.State == jobview.Current && len(v.findings.Doubts) > 0:
 		s = statusOf(jobview.Altered, strings.Join(v.findings.Doubts, "; "))
+	case s.State == jobview.Current && v.lateness != "":
+		return statusOf(jobview.Delayed, v.lateness)
 	case s.State == jobview.Current:
 		return s
 	case s.State == jobview.Delayed && len(v.blockers) > 0:

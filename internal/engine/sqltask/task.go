@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -156,7 +157,7 @@ func (t *task) totals() (all []*holdfastv1.OperatorTotals) {
 			counted.Held = t.waiting()
 		}
 		if counted.Held != "" {
-			totals.Held = &holdfastv1.HeldOutput{Reason: counted.Held, Failing: strings.HasPrefix(counted.Held, relational.FailingQuery)}
+			totals.Held = &holdfastv1.HeldOutput{Reason: counted.Held, Failing: strings.HasPrefix(counted.Held, tuple.FailingQuery)}
 		}
 		all = append(all, totals)
 	}

@@ -30,13 +30,10 @@ func parse(text string) ([]*ast.RawStmt, error) {
 			return nil, refusal.At(int32(i), badEncoding, "a script must be UTF-8 without zero bytes, got the byte 0x%02x", text[i])
 		}
 	}
-	scanned, err := oliphant.Scan(text)
+	tokens, err := tokensOf(text)
 	if err != nil {
-		return nil, parseError(text, err)
+		return nil, err
 	}
-	tokens := slices.DeleteFunc(scanned.Tokens, func(t *ast.ScanToken) bool {
-		return t.Token == ast.Token_SQL_COMMENT || t.Token == ast.Token_C_COMMENT
-	})
 	if err := checkNesting(tokens); err != nil {
 		return nil, err
 	}
@@ -45,6 +42,17 @@ func parse(text string) ([]*ast.RawStmt, error) {
 		return nil, parseError(text, err)
 	}
 	return tree.Stmts, nil
+}
+
+// tokensOf returns the tokens of a text, without its comments.
+func tokensOf(text string) ([]*ast.ScanToken, error) {
+	scanned, err := oliphant.Scan(text)
+	if err != nil {
+		return nil, parseError(text, err)
+	}
+	return slices.DeleteFunc(scanned.Tokens, func(t *ast.ScanToken) bool {
+		return t.Token == ast.Token_SQL_COMMENT || t.Token == ast.Token_C_COMMENT
+	}), nil
 }
 
 // parseError converts an error of the parser, which counts characters from 1.

@@ -19,6 +19,7 @@ const (
 	notSupported      = "0A000"
 	badEncoding       = "22021"
 	badParameter      = "22023"
+	noPrivilege       = "42501"
 	syntaxError       = "42601"
 	duplicateColumn   = "42701"
 	ambiguousColumn   = "42702"
@@ -37,6 +38,7 @@ const (
 	windowingError    = "42P20"
 	tooComplex        = "54001"
 	notReady          = "55000"
+	needsSetUp        = "55P02"
 )
 
 const (
@@ -75,7 +77,6 @@ var clauses = map[string][2]string{
 	"recursive":          {"WITH RECURSIVE", "for a known depth, write one join for each level"},
 	"returning_clause":   {"RETURNING"},
 	"servertype":         {"TYPE"},
-	"skip_data":          {"WITH NO DATA", "remove it: the job fills the view"},
 	"table_space_name":   {"TABLESPACE", "move the table afterwards with ALTER TABLE"},
 	"use_op":             {"ORDER BY with USING", "write ASC or DESC"},
 }

@@ -38,12 +38,19 @@ func (b *binder) addOutput(o *logical.Output) error {
 
 func (b *binder) createView(s *ast.ViewStmt) error {
 	if err := cmp.Or(
-		only(s, b.offset, "view", "aliases", "query", "replace", "with_check_option"),
+		only(s, b.offset, "view", "aliases", "query", "replace", "options", "with_check_option"),
 		forbid(s.WithCheckOption > ast.ViewCheckOption_NO_CHECK_OPTION, b.offset, "WITH CHECK OPTION", ""),
 	); err != nil {
 		return err
 	}
-	_, err := b.declareView(s.View, s.Aliases, s.Query)
+	if b.request.Reasons[b.offset] == nil {
+		_, err := b.declareView(s.View, s.Aliases, s.Query)
+		return err
+	}
+	name, err := b.declareRefused(s.View, false)
+	if err == nil {
+		_, _, err = b.describe(name, s.Aliases)
+	}
 	return err
 }
 
@@ -80,8 +87,8 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	if err := cmp.Or(
 		forbid(s.Objtype != ast.ObjectType_OBJECT_MATVIEW, b.offset, "CREATE TABLE AS", "use CREATE MATERIALIZED VIEW"),
 		forbid(v.Relpersistence != "p", b.offset, "UNLOGGED", ""),
-		only(s, b.offset, "query", "into", "objtype"),
-		only(s.Into, v.Location, "rel", "col_names", "on_commit"), // the grammar has ON COMMIT only for tables
+		only(s, b.offset, "query", "into", "objtype", "if_not_exists"),
+		only(s.Into, v.Location, "rel", "col_names", "options", "skip_data", "on_commit"), // the grammar has ON COMMIT only for tables
 		b.needHome(),
 	); err != nil {
 		return err
@@ -91,7 +98,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	if err := b.checkOwner(name, v.Location); err != nil {
 		return err
 	}
-	q, err := b.declareView(v, s.Into.ColNames, s.Query)
+	q, err := b.queryOf(s)
 	if err != nil {
 		return err
 	}
@@ -105,6 +112,24 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	}
 	q.node.AddReader()
 	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location})
+}
+
+// queryOf binds the query of a materialized view in the view's mode.
+func (b *binder) queryOf(s *ast.CreateTableAsStmt) (*query, error) {
+	mode, err := b.modeOf(s.Into)
+	switch reason := b.request.Reasons[b.offset]; {
+	case err != nil:
+		return nil, err
+	case reason == nil && mode == Recomputed:
+		return nil, refusal.At(s.Into.Rel.Location, notSupported, "the mode recomputed was demanded")
+	case reason == nil:
+		return b.declareView(s.Into.Rel, s.Into.ColNames, s.Query)
+	case mode == Incremental:
+		return nil, reason
+	case reason.Code == needsSetUp:
+		return nil, reason.WithHint("or let the database recompute the view, which needs no set-up: add WITH (mode = 'recomputed') before AS")
+	}
+	return b.recomputedView(s.Into)
 }
 
 // isKeyOfView reports whether a column may be the surrogate key of another view, as SELECT * has it.
@@ -139,7 +164,7 @@ func (b *binder) checkOwner(name tableName, offset int32) error {
 		return err
 	case t.Job == "":
 		return refusal.At(offset, duplicateTable, "relation %q already exists, and Holdfast did not create it", name.name).
-			WithHint("choose another name, or write to the table with INSERT")
+			WithHint("choose another name or drop that relation; a table can also be the target of INSERT")
 	case t.Job != cmp.Or(b.request.Job, b.script.Name) && t.Job != catalog.UnknownJob:
 		return refusal.At(offset, duplicateTable, "the materialized view %q belongs to the job %q", name.name, t.Job).
 			WithHint("pass that job's name as --name, or drop the view first")

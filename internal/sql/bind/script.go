@@ -34,6 +34,10 @@ type Request struct {
 	Program *Program
 	// Observe lets tests watch the planner. It may be nil.
 	Observe logical.Observer
+	// Mode overrides the script's ModeSetting, unless it is empty.
+	Mode string
+	// Reasons comes from [Survey]. The database recomputes those views.
+	Reasons Reasons
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.
@@ -78,6 +82,11 @@ type binder struct {
 	// noIdentity refuses a table that the submission would have to alter. It applies to a bare query, which leaves nothing behind.
 	noIdentity error
 
+	// refused has the views that only the database can compute. recomputing is their source; it and translation are made on first use.
+	refused     map[tableName]*refusedView
+	recomputing *logical.Endpoint
+	translation *translation
+
 	// offset is the position of the current statement.
 	offset      int32
 	work, depth int
@@ -86,20 +95,8 @@ type binder struct {
 
 // Bind binds a script. An error is a *refusal.Error, unless it comes from the catalog or the context.
 func Bind(ctx context.Context, r Request) (*Script, error) {
-	statements, err := parse(r.Text)
+	b, statements, err := newBinder(ctx, r)
 	if err != nil {
-		return nil, err
-	}
-	b := &binder{
-		ctx: ctx, request: r, script: Script{Session: &planv1.Session{}, Settings: map[string]string{}},
-		servers: map[string]*server{}, tables: map[tableName]*foreignTable{}, views: map[tableName]*query{},
-		functions: map[string]*function{}, files: map[string]*foreignTable{}, sinks: map[string]*logical.Endpoint{},
-	}
-	b.scalar.Uses = &scalar.Uses{}
-	if err := b.openSession(); err != nil {
-		return nil, err
-	}
-	if err := b.declareInputs(statements); err != nil {
 		return nil, err
 	}
 	for _, s := range statements {
@@ -115,6 +112,24 @@ func Bind(ctx context.Context, r Request) (*Script, error) {
 		return nil, b.positioned(err)
 	}
 	return &b.script, nil
+}
+
+func newBinder(ctx context.Context, r Request) (*binder, []*ast.RawStmt, error) {
+	statements, err := parse(r.Text)
+	if err != nil {
+		return nil, nil, err
+	}
+	b := &binder{
+		ctx: ctx, request: r, script: Script{Session: &planv1.Session{}, Settings: map[string]string{}},
+		servers: map[string]*server{}, tables: map[tableName]*foreignTable{}, views: map[tableName]*query{},
+		functions: map[string]*function{}, files: map[string]*foreignTable{}, sinks: map[string]*logical.Endpoint{},
+		refused: map[tableName]*refusedView{},
+	}
+	b.scalar.Uses = &scalar.Uses{}
+	if err := b.openSession(); err != nil {
+		return nil, nil, err
+	}
+	return b, statements, b.declareInputs(statements)
 }
 
 // positioned gives the position of the current statement to a refusal that has none.

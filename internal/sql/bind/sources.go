@@ -48,10 +48,13 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 	default:
 		from.Endpoint, err = b.fileSource(t, offset)
 	}
+	if err != nil {
+		return nil, err
+	}
 	t.source = from
 	t.used = true
 	b.read = append(b.read, placesOf(t, from.Topics, offset)...)
-	return from, cmp.Or(err,
+	return from, cmp.Or(
 		forbid(t.option("changelog") == "true", offset, "reading a table with the option changelog", "declare _holdfast_weight as a column instead"),
 		forbid(t.option("key") != "", offset, "reading a table with the option key", "declare a PRIMARY KEY instead"))
 }
@@ -63,6 +66,8 @@ func (b *binder) postgresSource(t *foreignTable, offset int32) (*logical.Endpoin
 		return nil, refusal.Unsupported(offset, "the scan.startup.mode latest-offset for PostgreSQL", noGaps)
 	case mode == "snapshot":
 		return nil, refusal.Unsupported(offset, "the scan.startup.mode snapshot for PostgreSQL", "remove the option; a SQL job follows its tables")
+	case t.NeedsSetUp:
+		return nil, refusal.At(offset, needsSetUp, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
 	case t.Unfollowable != "":
 		return nil, refusal.At(offset, notReady, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
 	case t.LacksIdentity && t.Partitioned && t.option("emit") != "inserts" && t.option("publication.name") == "":

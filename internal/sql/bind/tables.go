@@ -76,7 +76,7 @@ func checkName(v *ast.RangeVar) error {
 // newName returns the name that a statement declares, and refuses one that the script has declared before.
 func (b *binder) newName(v *ast.RangeVar) (tableName, error) {
 	name := b.qualify(v.Schemaname, v.Relname)
-	if b.tables[name] != nil || b.views[name] != nil {
+	if b.tables[name] != nil || b.views[name] != nil || b.refused[name] != nil {
 		return name, refusal.At(v.Location, duplicateTable, "relation %q already exists", name.name)
 	}
 	return name, checkName(v)
@@ -158,6 +158,9 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 			w.query.node.AddReader()
 			return w.query.relation(tableName{name: w.name}), nil
 		}
+	}
+	if err := b.checkMaintained(env, v); err != nil {
+		return nil, err
 	}
 	name := b.qualify(v.Schemaname, v.Relname)
 	if q := b.views[name]; q != nil && env.server == nil {

@@ -29,6 +29,8 @@ type Endpoint struct {
 	Views map[string]string
 	// Assumptions is set for the source of a database.
 	Assumptions *planv1.Assumptions
+	// Recomputation is set for the source of recomputed views, whose tables are the results of its queries.
+	Recomputation *planv1.Recomputation
 }
 
 // Table is a table, a topic or a set of files, which a job reads or writes.

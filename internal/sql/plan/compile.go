@@ -5,6 +5,7 @@
 package plan
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -47,6 +48,18 @@ func Outline(text string) (name string, selects bool, err error) {
 // Compile plans a script, and changes nothing. An error is a *refusal.Error, unless it comes from the catalog, the context or a panic.
 func Compile(ctx context.Context, r Request) (_ *Script, err error) {
 	defer contain(&err)
+	s, refused := compile(ctx, r)
+	if !errors.As(refused, new(*refusal.Error)) {
+		return s, refused
+	}
+	r.Reasons, err = bind.Survey(ctx, r, func(view *bind.Script) error { return new(Script).planOutputs(view, nil) })
+	if len(r.Reasons) == 0 {
+		return nil, cmp.Or(err, refused)
+	}
+	return compile(ctx, r)
+}
+
+func compile(ctx context.Context, r Request) (*Script, error) {
 	bound, err := bind.Bind(ctx, r)
 	if err != nil {
 		return nil, err

@@ -43,6 +43,7 @@ func (b *builder) addSources(outputs []*logical.Output) error {
 		if _, ok := sources[e]; !ok {
 			source := &planv1.Source{Connector: connectorOf(e), Encoding: e.Encoding, Bounded: e.Bounded, Views: e.Views}
 			source.Assumptions = proto.CloneOf(e.Assumptions)
+			setRecomputation(source, e.Recomputation)
 			sources[e] = b.add("source", &planv1.Operator{Single: single, Appends: !t.Changes, Kind: &planv1.Operator_Source{Source: source}})
 		}
 		source := b.plan.Operators[sources[e]].GetSource()

@@ -1,6 +1,10 @@
 package relational
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+)
 
 // errorCount adds up the errors that reach an operator with one subtask (rule Q6). Only the total decides, so a release may reword
 // an error between a row and its retraction.
@@ -54,8 +58,5 @@ func (n *node) failing(checkpoint uint64, text string) (string, error) {
 	if checkpoint == endOfInput {
 		return "", &RowError{n.index, errors.New(text)}
 	}
-	return FailingQuery + text, nil
+	return tuple.FailingQuery + text, nil
 }
-
-// FailingQuery begins the reason of a hold that only a correction of the input can lift.
-const FailingQuery = "the query fails on the current input: "

@@ -35,6 +35,9 @@ const (
 	Held
 )
 
+// FailingQuery begins the reason of a hold that only a correction of the input can lift.
+const FailingQuery = "the query fails on the current input: "
+
 // SurrogateKey is the name of the key column of a result without a natural key. Its type is bytea, and it is the last field of a row.
 const SurrogateKey = "_holdfast_key"
 

@@ -167,7 +167,7 @@ func (Connector) Traits(spec connector.Spec) *holdfastv1.SourceTraits {
 		Untimed:   spec.Properties["event-time"] == "",
 		Lists:     true,
 		Changes:   !bounded && spec.Properties["emit"] != emitInserts,
-		HoldsSlot: !bounded,
+		HoldsSlot: !bounded && !hasNoTables(spec),
 	}
 }
 
@@ -209,6 +209,9 @@ func (s tableSource) Open(_ context.Context, options source.OpenOptions) (source
 	}
 	if !options.CheckpointsEnabled && !s.bounded() {
 		return nil, needsUser("the source confirms its slot with each checkpoint, but the job takes none; set execution.checkpointing.interval")
+	}
+	if s.watches() {
+		return s.newRecomputingReader(options)
 	}
 	return newReader(s.config, options)
 }

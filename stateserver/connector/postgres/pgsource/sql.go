@@ -59,6 +59,9 @@ func (r *sqlConsumer) advance(ctx context.Context, b *source.Batch, limit int) (
 
 // readTable implements pacer.
 func (r *sqlConsumer) readTable(ctx context.Context, t *followed) error {
+	if r.watches() {
+		return r.skipReading(ctx, t)
+	}
 	if len(t.Key) == 0 {
 		return r.beginScan(ctx, t)
 	}

@@ -182,7 +182,7 @@ func (r *sqlConsumer) emitChange(b *source.Batch, c *change) error {
 		op = sqltuple.Insert
 	case c.op == opDelete:
 		op, old = sqltuple.Delete, c.old
-	case len(l.key) == 0 && l.sameValues(c.old, c.row):
+	case len(l.key) == 0 && l.sameValues(c.old, c.row) && !r.watches():
 		return nil
 	case len(l.key) == 0 || c.moved:
 		old = c.old

@@ -127,6 +127,7 @@ func (in *Inspector) check(ctx context.Context, t *table, out *catalog.Table) er
 		in.obstacle = in.checkServer(ctx)
 	}
 	if in.obstacle != nil {
+		out.NeedsSetUp = true
 		return in.obstacle
 	}
 	for _, name := range t.Key {
@@ -136,6 +137,7 @@ func (in *Inspector) check(ctx context.Context, t *table, out *catalog.Table) er
 	}
 	if c.Publication != "" && !out.LacksIdentity {
 		_, err := c.planPublication(ctx, in.db, *in.server, []*table{t})
+		out.NeedsSetUp = err != nil
 		return err
 	}
 	if t.partitioned() && len(t.Key) == 0 && !out.LacksIdentity {
@@ -145,6 +147,7 @@ func (in *Inspector) check(ctx context.Context, t *table, out *catalog.Table) er
 	if t.Owned && in.server.MayCreate {
 		return nil
 	}
+	out.NeedsSetUp = true
 	const needs = "to publish the changes of %s, the user %s must own that table, have the privilege CREATE on the database, and not be read-only"
 	if out.LacksIdentity { // an ordinary publication would make the table's updates fail
 		return needsUser(needs, t.Name, c.user())
@@ -176,7 +179,7 @@ func (in *Inspector) checkServer(ctx context.Context) error {
 // Probe checks the set-up of a SQL job's source when the job is submitted, and changes nothing. A database that is away is no error.
 func (Connector) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) error {
 	c, err := parse(spec, env)
-	if err != nil {
+	if err != nil || hasNoTables(spec) {
 		return err
 	}
 	c.probes = true

@@ -125,7 +125,7 @@ func (t *table) insertsOnly() bool { return t.plan != nil && t.plan.InsertsOnly 
 func (c *config) checkFollowable(t *table) error {
 	switch {
 	case t.Kind == "m":
-		return needsUser("%s is a materialized view of PostgreSQL, whose changes cannot be published; use its query instead", t.Name)
+		return needsUser("%s is a materialized view of PostgreSQL, whose changes cannot be published; let Holdfast maintain it too, by adding its definition to the script", t.Name)
 	case t.Kind != "r" && !t.partitioned():
 		return needsUser("%s is a foreign table, or another relation whose changes are not in the write-ahead log; name an ordinary or partitioned table", t.Name)
 	case t.OID < firstUserOID:

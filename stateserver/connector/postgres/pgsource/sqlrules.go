@@ -28,8 +28,15 @@ func newSQLRules(c *config, plan *planv1.Source) (*sqlRules, error) {
 			"exclude-columns, on-update, on-delete, on-truncate and after-gap")
 	}
 	s := &sqlRules{config: c, plans: map[string]*planned{}, views: plan.GetViews(), assumptions: plan.GetAssumptions()}
+	if hasNoTables(c.spec) {
+		return s, nil
+	}
+	relations := plan.GetRelations()
+	if c.watches() {
+		relations = plan.Recomputation.Watched
+	}
 	c.spec.Topics = nil
-	for i, relation := range plan.GetRelations() {
+	for i, relation := range relations {
 		name := postgres.QualifiedName(relation.Schema, relation.Name)
 		s.plans[name] = &planned{relation, i}
 		c.spec.Topics = append(c.spec.Topics, name)

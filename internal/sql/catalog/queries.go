@@ -1,0 +1,42 @@
+package catalog
+
+import (
+	"context"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Describer is a Database that can recompute views.
+type Describer interface {
+	// DescribeView checks a query without running it. If the database refuses the query, the error is a *refusal.Error with an offset in Text.
+	DescribeView(ctx context.Context, q Query) (*Description, error)
+}
+
+// Query is a query as its database runs it.
+type Query struct {
+	// Setup creates the temporary objects that Text uses.
+	Setup []string
+	Text  string
+	// Names replaces the names of the first columns.
+	Names    []string
+	Settings map[string]string
+}
+
+// Description is what a database knows of a query.
+type Description struct {
+	// Columns are all of the kind OTHER.
+	Columns []*planv1.Column
+	// Reads has the relations that the query names, directly or through views. Views themselves are not among them.
+	Reads []Name
+	// Hidden says why the result may change although those relations do not. Opaque has the same for functions that the nodes
+	// cannot delegate either.
+	Hidden, Opaque []string
+	// Recursive is set if the query or one of its views has WITH RECURSIVE.
+	Recursive bool
+}
+
+// Name is the name of a relation, without quotes.
+type Name struct{ Schema, Name string }
+
+// NoTables is the only topic of a source that recomputes views and watches no table. Such a source has no replication slot.
+const NoTables = "(no tables)"

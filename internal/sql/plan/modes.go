@@ -1,0 +1,77 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// View says how a plan maintains a materialized view.
+type View struct {
+	catalog.Name
+	// Query is nil unless the view is recomputed.
+	Query *planv1.Query
+	// Schedule says when a recomputed view is computed.
+	Schedule string
+}
+
+// Mode returns [bind.Incremental] or [bind.Recomputed].
+func (v View) Mode() string {
+	if v.Query != nil {
+		return bind.Recomputed
+	}
+	return bind.Incremental
+}
+
+// Views returns the materialized views of a plan.
+func Views(p *planv1.Plan) (all []View) {
+	recomputed := map[catalog.Name]View{}
+	for _, op := range p.GetOperators() {
+		source := op.GetSource()
+		for i, q := range source.GetRecomputation().GetQueries() {
+			name := catalog.Name{Schema: source.Relations[i].Schema, Name: source.Relations[i].Name}
+			inputs := logical.Map(pick(source.Recomputation.Watched, ints(q.Inputs)), (*planv1.Relation).GetName)
+			recomputed[name] = View{name, q, cmp.Or(clause("at intervals, because ", q.Periodic), "after a change of "+list(inputs))}
+		}
+		for _, r := range op.GetGate().GetResults() {
+			if name := (catalog.Name{Schema: r.Schema, Name: r.Name}); r.Owned {
+				all = append(all, cmp.Or(recomputed[name], View{Name: name}))
+			}
+		}
+	}
+	return all
+}
+
+// ExplainViews describes the mode of each materialized view, with all its reasons.
+func ExplainViews(p *planv1.Plan) string {
+	var text strings.Builder
+	for _, v := range Views(p) {
+		fmt.Fprintf(&text, "view %s: %s\n", shorten(v.Name.Name, maxName), v.Mode())
+		for _, reason := range v.Query.GetReasons() {
+			fmt.Fprintf(&text, "    reason:  %s\n", shorten(reason, maxDescription))
+		}
+		if v.Query != nil {
+			fmt.Fprintf(&text, "    runs:    %s\n", shorten(v.Schedule, maxDescription))
+		}
+	}
+	return text.String()
+}
+
+// setRecomputation makes a source that of recomputed views, unless r is nil.
+func setRecomputation(source *planv1.Source, r *planv1.Recomputation) {
+	if r == nil {
+		return
+	}
+	source.Recomputation = r
+	source.Connector.Topics = logical.Map(r.Watched, func(t *planv1.Relation) string {
+		return (&catalog.Table{Schema: t.Schema, Name: t.Name}).QuotedName()
+	})
+	if len(r.Watched) == 0 {
+		source.Connector.Topics = []string{catalog.NoTables}
+	}
+}

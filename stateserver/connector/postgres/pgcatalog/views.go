@@ -1,0 +1,39 @@
+package pgcatalog
+
+import (
+	"context"
+	"errors"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
+)
+
+// DescribeView implements [catalog.Describer].
+func (d *Database) DescribeView(ctx context.Context, q catalog.Query) (*catalog.Description, error) {
+	described, err := pgrecompute.Describe(ctx, d.pg, q)
+	if errors.As(err, new(*refusal.Error)) {
+		return nil, err
+	}
+	return described, d.explain(err)
+}
+
+// MaterializedView is a materialized view of PostgreSQL. All names in its Definition have their schema.
+type MaterializedView struct{ Schema, Name, Definition string }
+
+const materializedQuery = `SELECT json_agg(json_build_object('schema', schemaname, 'name', matviewname, 'definition', definition)
+	ORDER BY schemaname, matviewname) AS views FROM pg_matviews`
+
+// MaterializedViews lists the materialized views that PostgreSQL itself keeps.
+func (d *Database) MaterializedViews(ctx context.Context) ([]MaterializedView, error) {
+	err := d.begin(ctx)
+	defer d.end(ctx)
+	if err == nil {
+		err = d.pg.Exec(ctx, "SET LOCAL search_path = ''").Close()
+	}
+	var found struct{ Views []MaterializedView }
+	if err == nil {
+		err = d.get(ctx, &found, materializedQuery)
+	}
+	return found.Views, d.explain(err)
+}

@@ -1,0 +1,174 @@
+package pgrecompute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+)
+
+const (
+	// lockTimeout is short, because the wait counts against the share.
+	lockTimeout = "50ms"
+	fetchRows   = 10_000
+	// Differences of up to pageBytes reach the job at once, and so hold no other view.
+	pageBytes = 1 << 20
+)
+
+// preamble sets the session up, and returns the end of the log and the number of other busy sources. The server abandons the query of a
+// client that has vanished.
+const preamble = `SELECT concat(pg_current_wal_flush_lsn(), ' ',
+		(SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND application_name = $1 AND pid <> pg_backend_pid())),
+	set_config('application_name', $1, false), set_config('lock_timeout', '` + lockTimeout + `', false), set_config('row_security', 'on', false),
+	set_config('cursor_tuple_fraction', '1', false), set_config('statement_timeout', '0', false), set_config('synchronous_commit', 'off', false),
+	CASE WHEN current_setting('client_connection_check_interval', true) = '0' AND version() LIKE '%linux%'
+		THEN set_config('client_connection_check_interval', '1s', false) END`
+
+// rewrittenQuery finds a locked table that got a new file after the snapshot, to which it then looks empty.
+const rewrittenQuery = `SELECT 1 FROM pg_locks JOIN pg_class c ON c.oid = relation
+	WHERE pid = pg_backend_pid() AND relkind IN ('r', 'm') AND relfilenode NOT IN (0, pg_relation_filenode(c.oid))`
+
+const blockedQuery = "SELECT 1 FROM pg_locks WHERE CASE WHEN NOT granted AND locktype = 'relation' THEN $1::int = ANY (pg_blocking_pids(pid)) END"
+
+var errYielded = errors.New("another session needs an exclusive lock on one of its tables, and goes first")
+
+// computation is one run of a view's query.
+type computation struct {
+	*worker
+	outcome
+	result *result
+	// `blocked` is how long the job has kept the computation waiting.
+	blocked time.Duration
+}
+
+func (c *computation) run(ctx context.Context) error {
+	if err := c.checkAssumptions(ctx, c.result); err != nil {
+		return err
+	}
+	began := time.Now()
+	others, err := c.prepare(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { c.busy = (time.Since(began) - c.blocked) * time.Duration(1+others) }()
+	if err := c.materialize(ctx); err != nil {
+		return err
+	}
+	if err = c.fetch(ctx); err != nil {
+		c.result.rows = nil
+	}
+	return err
+}
+
+func (c *computation) prepare(ctx context.Context) (others int, _ error) {
+	text, err := ask(ctx, c.pg, preamble, busyName)
+	if err != nil {
+		return 0, err
+	}
+	var flushed string
+	if _, err := fmt.Sscan(text, &flushed, &others); err != nil {
+		return 0, err
+	}
+	c.flushed, err = pglogrepl.ParseLSN(flushed)
+	return others, err
+}
+
+// materialize leaves the result in a cursor. The server computes it at the commit, and then holds no lock (rule Q71).
+func (c *computation) materialize(ctx context.Context) error {
+	tooLong := refusal.At(-1, "57014", "the query takes longer than sql.recompute.timeout (%s)", c.Timeout)
+	ctx, stop := context.WithTimeoutCause(ctx, c.Timeout, tooLong)
+	defer stop()
+	ctx, cancel := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel(nil)
+	done := make(chan struct{})
+	defer close(done)
+	pid := c.pg.PID()
+	watching.Go(func() { cancel(c.giveWay(context.WithoutCancel(ctx), pid, done)) })
+	if err := c.declare(ctx); err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+func (c *computation) declare(ctx context.Context) error {
+	q := c.result.query
+	if err := begin(ctx, c.pg, q); err != nil {
+		return err
+	}
+	if err := each(ctx, c.pg, readOnly, "DECLARE holdfast NO SCROLL CURSOR WITH HOLD FOR "+q.Text); err != nil {
+		return err
+	}
+	if found, err := ask(ctx, c.pg, rewrittenQuery); err != nil || found != "" {
+		return cmp.Or(err, errYielded)
+	}
+	// Temporary views would keep their tables from being altered, and a function may have changed the text forms.
+	return c.pg.Exec(ctx, "COMMIT; DISCARD TEMP; RESET ALL; SET LOCAL synchronous_commit = off; SET application_name = '"+busyName+"'").Close()
+}
+
+// giveWay returns errYielded once a statement waits for a lock of the query, because all later writes would wait for that statement.
+// It returns nil when `done` is closed.
+func (c *computation) giveWay(ctx context.Context, pid uint32, done <-chan struct{}) error {
+	guard := &worker{Config: c.Config}
+	defer guard.disconnect()
+	for {
+		select {
+		case <-done:
+			return nil
+		case <-time.After(2 * pollWait):
+		}
+		if err := guard.connect(ctx); err != nil {
+			return err
+		}
+		if found, err := ask(ctx, guard.pg, blockedQuery, fmt.Sprint(pid)); err != nil || found != "" {
+			return cmp.Or(err, errYielded)
+		}
+	}
+}
+
+// fetch emits the differences between the cursor's rows and the job's.
+func (c *computation) fetch(ctx context.Context) error {
+	emit := func(r *tuple.Record) error { return c.emit(ctx, r) }
+	if err := c.result.begin(emit); err != nil {
+		return err
+	}
+	for count := int64(fetchRows); count == fetchRows; {
+		found := c.pg.ExecParams(ctx, fmt.Sprintf("FETCH %d FROM holdfast", fetchRows), nil, nil, nil, nil)
+		for found.NextRow() {
+			if err := c.result.add(found.Values(), emit); err != nil {
+				return err
+			}
+		}
+		tag, err := found.Close()
+		if err := cmp.Or(err, c.result.charge()); err != nil {
+			return err
+		}
+		count = tag.RowsAffected()
+	}
+	if err := each(ctx, c.pg, "CLOSE ALL", "SELECT pg_advisory_unlock_all()"); err != nil {
+		return err
+	}
+	return c.result.end(emit)
+}
+
+func (c *computation) emit(ctx context.Context, r *tuple.Record) error {
+	encoded := r.Append(nil)
+	c.records = append(c.records, encoded)
+	c.size += len(encoded)
+	if c.size < pageBytes {
+		return nil
+	}
+	c.partial = true
+	began := time.Now()
+	err := c.send(ctx, tuple.Record{Op: tuple.Held, Text: "reading the new result of " + c.result.relation.Name})
+	c.blocked += time.Since(began)
+	return err
+}

@@ -1,0 +1,138 @@
+package pgrecompute
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+// The names of sessions tell the sources of a database how many of them divide the share.
+const busyName, idleName = "holdfast recompute", "holdfast recompute (idle)"
+
+// worker computes one view at a time, as its schedule says.
+type worker struct {
+	Config
+	schedule *schedule
+	results  []*result
+	// `pg` is nil while the worker is not connected.
+	pg *pgconn.PgConn
+	// `checked` is the watcher's position at the last check of the catalog.
+	checked   pglogrepl.LSN
+	checkedAt time.Time
+
+	pages chan page
+	// `records` has the differences for the next page, which have `size` bytes. `sent` is the text of the last status.
+	records [][]byte
+	size    int
+	sent    string
+}
+
+// run returns when ctx ends, or with an error that must stop the job.
+func (w *worker) run(ctx context.Context) error {
+	defer w.disconnect()
+	for i := range w.Plan.Relations {
+		w.results = append(w.results, newResult(w.Plan, i, budget.NewBuffer(ctx)))
+	}
+	for {
+		w.checkCatalog(ctx)
+		if err := w.send(ctx, w.schedule.status(time.Now())); err != nil {
+			return err
+		}
+		var err error
+		if v := w.schedule.begin(time.Now()); v != nil {
+			err = w.recompute(ctx, w.results[v.index])
+		} else {
+			err = w.rest(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+func (w *worker) rest(ctx context.Context) error {
+	if w.pg != nil && w.pg.ParameterStatus("application_name") == busyName && !w.schedule.isBusy(time.Now()) {
+		if _, err := ask(ctx, w.pg, "SELECT set_config('application_name', $1, false)", idleName); err != nil {
+			w.disconnect()
+		}
+	}
+	return backoff.Sleep(ctx, pollWait)
+}
+
+func (w *worker) connect(ctx context.Context) (err error) {
+	if w.pg == nil {
+		w.pg, err = w.Connect(ctx)
+	}
+	return err
+}
+
+func (w *worker) disconnect() {
+	if w.pg != nil {
+		hangUp(w.pg)
+		w.pg = nil
+	}
+}
+
+// recompute tells the schedule of any error after which the job continues.
+func (w *worker) recompute(ctx context.Context, r *result) error {
+	c := &computation{worker: w, result: r}
+	err := c.run(ctx)
+	if errors.Is(err, source.ErrNeedsRepair) || errors.As(err, new(*budget.Excess)) {
+		return err
+	}
+	if err != nil {
+		w.disconnect()
+		w.records = nil
+		w.size = 0
+		c.failure, c.obstacle = explain(err, r.relation.Name)
+	}
+	w.schedule.end(c.outcome, time.Now())
+	return ctx.Err()
+}
+
+func explain(err error, view string) (failure, obstacle string) {
+	if r, ok := errors.AsType[*refusal.Error](err); ok {
+		return r.Message, ""
+	}
+	if e, ok := queryError(err); ok {
+		return fmt.Sprintf("%.500s", e.Message), ""
+	}
+	cause, _ := postgres.CauseOf(err)
+	if e, ok := errors.AsType[*pgconn.PgError](err); errors.Is(err, errYielded) || ok && e.Code == "55P03" {
+		cause = errYielded.Error()
+	}
+	return "", fmt.Sprintf("%s cannot be recomputed now: %s", view, cause)
+}
+
+// send ends the page with a status. It does not repeat a status without records.
+func (w *worker) send(ctx context.Context, status tuple.Record) error {
+	status.Text = strings.ToValidUTF8(status.Text, "?")
+	if len(w.records) == 0 && status.Text == w.sent {
+		return nil
+	}
+	p := page{records: append(w.records, status.Append(nil))}
+	if status.Op == tuple.Open {
+		p.position = status.Text
+	}
+	w.records = nil
+	w.size = 0
+	w.sent = status.Text
+	select {
+	case w.pages <- p:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

@@ -1,0 +1,49 @@
+package sqljob
+
+import (
+	"fmt"
+	"slices"
+
+	"google.golang.org/protobuf/reflect/protopath"
+	"google.golang.org/protobuf/reflect/protorange"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// A node of release 0.4.0 can run a plan whose fields have numbers below firstLaterField, and whose functions are in these ranges.
+const firstLaterField = 50
+
+var releasedFunctions = [][2]uint64{
+	{1, 28}, {60, 64}, {100, 152}, {200, 240}, {300, 315}, {400, 439}, {500, 518}, {900, 923},
+}
+
+// checkVersion refuses a plan that a node of the cluster might misread.
+func (x *submission) checkVersion(p *planv1.Plan) error {
+	if version := x.node.Link().ClusterVersion(); !feature.SQLAnyView.EnabledAt(version) && needsLaterNodes(p) {
+		return fmt.Errorf("the query needs cluster version %d, but the cluster has version %d; finish upgrading its nodes first", feature.SQLAnyView, version)
+	}
+	return nil
+}
+
+func needsLaterNodes(p *planv1.Plan) (needs bool) {
+	_ = protorange.Range(p.ProtoReflect(), func(path protopath.Values) error { // the visitor returns no error
+		last := path.Index(-1)
+		if field := last.Step.FieldDescriptor(); field != nil {
+			needs = needs || isLater(field, last.Value)
+		}
+		return nil
+	})
+	return needs
+}
+
+func isLater(field protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+	switch field.FullName() {
+	case "holdfast.plan.v1.Type.kind":
+		return planv1.Kind(v.Enum()) > planv1.Kind_KIND_OTHER
+	case "holdfast.plan.v1.Call.function", "holdfast.plan.v1.AggregateCall.function":
+		return !slices.ContainsFunc(releasedFunctions, func(r [2]uint64) bool { return r[0] <= v.Uint() && v.Uint() <= r[1] })
+	}
+	return field.Number() >= firstLaterField
+}
