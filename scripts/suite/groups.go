@@ -71,7 +71,7 @@ var commitGroups = []group{
 		name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, variant: true, needs: list("postgres"),
 		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")),
 	},
-	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated|Memory|Shop)_", needs: list("programs", "postgres")},
+	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Shop_)", needs: list("programs", "postgres")},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), flags: list("-parallel=4"), needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",

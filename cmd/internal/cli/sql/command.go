@@ -73,7 +73,7 @@ may use the files below the current directory. The password comes from the URL, 
 	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
 	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
 	core.DataRootFlag(cmd, &c.dataRoots)
-	cmd.AddCommand(verifyCommand(app))
+	cmd.AddCommand(checkCommand(app), verifyCommand(app))
 	cmd.RunE = app.Do(func(ctx context.Context, args []string) error {
 		request, err := c.request(args, cmd.InOrStdin())
 		if err != nil {

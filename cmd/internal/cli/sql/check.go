@@ -1,0 +1,68 @@
+package sql
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
+	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcheck"
+)
+
+func checkCommand(app *core.App) *cobra.Command {
+	c := &command{App: app, local: true}
+	cmd := &cobra.Command{
+		Use: "check --database URL", Short: "Show how the materialized views of a database would be maintained", Args: cobra.NoArgs,
+		Long: `Lists the materialized views of a PostgreSQL database, with the mode that each would get if one
+job maintained them all. An incremental view is computed from the changed rows. For a
+recomputed view, the database runs the whole query, and the list says why. Any set-up that the
+database still needs comes last.
+
+The command changes nothing, and needs neither a cluster nor replication. The password comes
+from the URL, PGPASSWORD or .pgpass.`,
+		Example: "  holdfast sql check --database postgres://app@localhost/shop",
+	}
+	cmd.Flags().StringVar(&c.database, "database", "", "`URL` of the PostgreSQL database")
+	cmd.RunE = app.Do(func(ctx context.Context, _ []string) error {
+		if c.database == "" {
+			return exit.Errorf(exit.Usage, "name the database with --database URL")
+		}
+		properties, err := c.login()
+		if err != nil {
+			return err
+		}
+		report, err := pgcheck.Check(ctx, properties, &connector.Env{AllowNoLogin: true})
+		if err != nil {
+			return err
+		}
+		return app.Print(report, func(w io.Writer) error { return writeReport(w, report) })
+	})
+	return cmd
+}
+
+func writeReport(w io.Writer, report *pgcheck.Report) error {
+	var text strings.Builder
+	incremental := 0
+	for _, v := range report.Views {
+		fmt.Fprintf(&text, "%s: %s\n", view.Printable(v.Schema+"."+v.Name), v.Mode)
+		for _, reason := range v.Reasons {
+			fmt.Fprintf(&text, "    %s\n", view.Printable(reason))
+		}
+		if v.Mode == bind.Incremental {
+			incremental++
+		}
+	}
+	fmt.Fprintf(&text, "%d of %d materialized views would be incremental\n", incremental, len(report.Views))
+	for _, missing := range report.SetUp {
+		fmt.Fprintf(&text, "to set up: %s\n", view.Printable(missing))
+	}
+	_, err := io.WriteString(w, text.String())
+	return err
+}

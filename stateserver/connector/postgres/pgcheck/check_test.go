@@ -1,0 +1,93 @@
+package pgcheck
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcatalog"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
+)
+
+const (
+	recursion = "WITH RECURSIVE r AS (SELECT id FROM t UNION SELECT id / 2 FROM r) SELECT id FROM r"
+	schema    = `CREATE TABLE t (id int PRIMARY KEY); CREATE UNLOGGED TABLE scratch (id int PRIMARY KEY);
+		CREATE MATERIALIZED VIEW base AS TABLE t; CREATE MATERIALIZED VIEW above AS SELECT count(*) FROM base;
+		CREATE MATERIALIZED VIEW tree AS ` + recursion + "; CREATE MATERIALIZED VIEW leaves AS TABLE tree WITH NO DATA"
+	create = "CREATE MATERIALIZED VIEW v "
+)
+
+func load(t *testing.T, server *postgrestest.Server) map[string]string {
+	server.Query(t, schema)
+	t.Setenv("HOLDFAST_SECRET_PG", postgrestest.Password)
+	return map[string]string{"url": server.URL(), "password": "${env:HOLDFAST_SECRET_PG}"}
+}
+
+// expectModes plans scripts. Their modes or their refusals must have all the given texts.
+func expectModes(t *testing.T, login map[string]string, wanted map[string][]string) {
+	db, err := pgcatalog.Open(t.Context(), login, &connector.Env{})
+	require.NoError(t, err)
+	defer db.Close()
+	for text, parts := range wanted {
+		var got string
+		script, err := plan.Compile(t.Context(), plan.Request{Text: text, Database: login, Catalog: onlyDatabase{db}})
+		if refused, ok := errors.AsType[*refusal.Error](err); ok {
+			got = refused.Render(text)
+		} else {
+			require.NoError(t, err)
+			got = plan.ExplainViews(script.Plan)
+		}
+		for _, part := range parts {
+			if !strings.Contains(got, part) {
+				t.Errorf("%s\ngives %s\nwant %q", text, got, part)
+			}
+		}
+	}
+}
+
+func TestCheck_NeedsNoReplication(t *testing.T) {
+	login := load(t, postgrestest.Start(t))
+	report, err := Check(t.Context(), login, &connector.Env{})
+	require.NoError(t, err)
+	var modes []string
+	for _, v := range report.Views {
+		modes = append(modes, v.Name+" "+v.Mode)
+	}
+	if got, want := strings.Join(modes, ", "), "above incremental, base incremental, leaves recomputed, tree recomputed"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+	if len(report.SetUp) != 1 || !strings.Contains(report.SetUp[0], "wal_level") {
+		t.Errorf("the set-up is %q, want wal_level", report.SetUp)
+	}
+	expectModes(t, login, map[string][]string{
+		create + "AS TABLE t":                            {"wal_level", "add WITH (mode = 'recomputed')"},
+		create + "WITH (mode = 'recomputed') AS TABLE t": {"v: recomputed", "at intervals"},
+	})
+}
+
+func TestModes(t *testing.T) {
+	const tree = "CREATE VIEW other.w (n) AS " + recursion + ";\n"
+	expectModes(t, load(t, postgrestest.StartLogical(t)), map[string][]string{
+		create + "WITH (fillfactor='70') AS TABLE t WITH NO DATA;":              {"v: incremental"},
+		create + "AS " + recursion + " -- the end":                              {"WITH RECURSIVE", "after a change of t"},
+		create + "AS SELECT random() FROM (" + recursion + ") r, base, scratch": {"WITH RECURSIVE", "random()", "maintain it too", "unlogged", "at intervals"},
+		create + "AS " + recursion + " WHERE 'today'::text::date > 'epoch'":     {"at intervals, because the query reads the clock"},
+		create + "WITH (mode = incremental) AS " + recursion:                    {"line 1", "WITH RECURSIVE is not supported"},
+		create + "WITH (mode = 'fast') AS TABLE t":                              {"must be auto, incremental or recomputed"},
+		`SET "sql.mode" = recomputed;` + create + "AS TABLE t":                  {"was demanded"},
+		create + "AS SELECT idd FROM t":                                         {"column 38", `"id"`},
+		create + "AS WITH d AS (DELETE FROM t RETURNING id) TABLE d":            {"data-modifying"},
+		create + "AS TABLE base; CREATE MATERIALIZED VIEW w AS TABLE base":      {"v: recomputed", "w: recomputed"},
+		tree + create + "AS SELECT w.n FROM other.w":                            {"v: recomputed"},
+		tree + create + "AS SELECT 'é' FROM other.w WHERE nope":                 {`line 2, column 61: column "nope" does not exist`},
+		tree + "TABLE other.w":                                                  {"line 1", "WITH RECURSIVE is not supported"},
+		"CREATE VIEW w AS SELECT nope;" + create + "AS TABLE t":                 {`column "nope" does not exist`},
+		`CREATE SERVER s FOREIGN DATA WRAPPER kafka; CREATE FOREIGN TABLE t (id int) SERVER s OPTIONS (topic 't');` + create + "AS " + recursion: {
+			"line 1", "WITH RECURSIVE is not supported",
+		},
+	})
+}
