@@ -35,8 +35,5 @@ type Description struct {
 	Recursive bool
 }
 
-// Name is the name of a relation, without quotes.
-type Name struct{ Schema, Name string }
-
 // NoTables is the only topic of a source that recomputes views and watches no table. Such a source has no replication slot.
 const NoTables = "(no tables)"
