@@ -37,7 +37,8 @@ func BuildVertices(s *holdfastv1.JobSpec, version uint32) []vertexState {
 // CheckGraph refuses a specification from which the machine cannot build vertices. All other checks were made by the node that received the
 // submission.
 func CheckGraph(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
-	if s.GetName() == "" || s.Checkpoint == nil || s.StateBackend == nil || s.RestartStrategy == nil || len(s.Operators) > MaxOperators {
+	maxOperators, _ := GraphLimits(s, version)
+	if s.GetName() == "" || s.Checkpoint == nil || s.StateBackend == nil || s.RestartStrategy == nil || len(s.Operators) > maxOperators {
 		return invalid("spec", "the job specification is not normalized")
 	}
 	subtasks := uint64(0)

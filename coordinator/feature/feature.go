@@ -105,5 +105,6 @@ const (
 	KeptDrains      Feature = 13 // a drain keeps windows as the end of the input does, and is refused while the job does not run
 	ReopenedWindows Feature = 13 // a record suspends its job if it reopens a closed window whose result is in an upsert table
 	ReachedDataTime Feature = 13 // a chain that is split keeps the data time that had reached each operator
+	LargePlans      Feature = 13 // a SQL job may have more operators, states and tables than a program
 	Lanes           Feature = 13 // final() keeps the results of each key in order
 )

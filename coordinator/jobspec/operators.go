@@ -13,8 +13,9 @@ import (
 const minDiscoveryMs = 10
 
 func normalizeOperators(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
-	if len(s.Operators) == 0 || len(s.Operators) > coordinator.MaxOperators {
-		return invalid("operators", fmt.Sprintf("a job must have 1 to %d operators, got %d", coordinator.MaxOperators, len(s.Operators)))
+	maxOperators, maxStates := coordinator.GraphLimits(s, version)
+	if len(s.Operators) == 0 || len(s.Operators) > maxOperators {
+		return invalid("operators", fmt.Sprintf("a job must have 1 to %d operators, got %d", maxOperators, len(s.Operators)))
 	}
 	all := map[string]bool{}
 	for _, o := range s.Operators {
@@ -47,11 +48,11 @@ func normalizeOperators(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error
 	if subtasks > coordinator.MaxParallelism {
 		return invalid("operators", fmt.Sprintf("the job has %d subtasks, at most %d are allowed", subtasks, coordinator.MaxParallelism))
 	}
-	if unkeyed > coordinator.MaxStates {
-		return invalid("operators", fmt.Sprintf("the job has %d operator states, at most %d are allowed", unkeyed, coordinator.MaxStates))
+	if unkeyed > maxStates {
+		return invalid("operators", fmt.Sprintf("the job has %d operator states, at most %d are allowed", unkeyed, maxStates))
 	}
-	if states > coordinator.MaxStates || states*groups > coordinator.MaxTables {
-		return invalid("operators", fmt.Sprintf("the job has %d named states in up to %d key groups; at most %d states and %d tables are allowed", states, groups, coordinator.MaxStates, coordinator.MaxTables))
+	if states > maxStates || states*groups > coordinator.MaxTables {
+		return invalid("operators", fmt.Sprintf("the job has %d named states in up to %d key groups; at most %d states and %d tables are allowed", states, groups, maxStates, coordinator.MaxTables))
 	}
 	return nil
 }

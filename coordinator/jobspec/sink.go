@@ -13,8 +13,8 @@ import (
 
 var topicRE = regexp.MustCompile(`^[A-Za-z0-9._-]{1,249}$`)
 
-// maxTopics is the maximum number of topics in a sink.
-const maxTopics = 256
+// MaxTopics is the maximum number of topics in a sink.
+const MaxTopics = 256
 
 // normalizeSink validates a sink, which must be the end of its chain.
 func normalizeSink(o *holdfastv1.Operator, field string, seen map[string]*holdfastv1.Operator) *holdfastv1.Error {
@@ -31,8 +31,8 @@ func normalizeSink(o *holdfastv1.Operator, field string, seen map[string]*holdfa
 		return invalid(field+".sink", fmt.Sprintf("operator %q is a source and a sink; make two operators", o.Uid))
 	case !jobname.Valid(k.Connector):
 		return invalid(field+".sink", fmt.Sprintf("sink %q: the connector %s must have %s", o.Uid, coordinator.Quote(k.Connector), jobname.Rule))
-	case len(k.Topics) > maxTopics:
-		return invalid(field+".sink", fmt.Sprintf("sink %q has %d topics, at most %d are allowed", o.Uid, len(k.Topics), maxTopics))
+	case len(k.Topics) > MaxTopics:
+		return invalid(field+".sink", fmt.Sprintf("sink %q has %d topics, at most %d are allowed", o.Uid, len(k.Topics), MaxTopics))
 	}
 	setDefault(&k.DeliveryGuarantee, holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE)
 	switch k.DeliveryGuarantee {

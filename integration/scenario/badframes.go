@@ -273,8 +273,8 @@ func BadHellos(t *testing.T, c *harness.Cluster) {
 			violates("3.1", "Hello: instance_id has 65 characters and process_id #; 1 to 64 and 0 to 64 are allowed")},
 		{"a long process id", func(h *holdfastv1.Hello) { h.ProcessId = strings.Repeat("x", 65) },
 			violates("3.1", "Hello: instance_id has # characters and process_id 65; 1 to 64 and 0 to 64 are allowed")},
-		{"257 operators", func(h *holdfastv1.Hello) { h.OperatorUids = slices.Repeat([]string{"a"}, 257) },
-			violates("3.1", "Hello: 257 operator uids, at most 256 are allowed")},
+		{"2049 operators", func(h *holdfastv1.Hello) { h.OperatorUids = slices.Repeat([]string{"a"}, 2049) },
+			violates("3.1", "Hello: 2049 operator uids, at most 2048 are allowed")},
 		{"a long operator uid", func(h *holdfastv1.Hello) { h.OperatorUids = []string{strings.Repeat("x", 129)} },
 			violates("3.1", "Hello: an operator uid has 129 characters, at most 128 are allowed")},
 	} {

@@ -20,7 +20,6 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
-	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
@@ -118,7 +117,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	if e := cmp.Or(checkSpecSize(spec), checkEditions(spec, version)); e != nil {
+	if e := cmp.Or(checkSpecSize(spec, version), checkEditions(spec, version)); e != nil {
 		return nil, failure.Status(e)
 	}
 	if len(r.Release) > maxRelease {
@@ -493,8 +492,8 @@ func (j *jobService) ReportProcessExit(_ context.Context, r *holdfastv1.ReportPr
 }
 
 // checkSpecSize refuses a specification that is too large for a log entry, and names its largest part.
-func checkSpecSize(s *holdfastv1.JobSpec) *holdfastv1.Error {
-	size, limit := proto.Size(s), raftstore.MaxPayload-link.CommandOverheadBytes
+func checkSpecSize(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error {
+	size, limit := proto.Size(s), link.MaxSpecBytes(s, version)
 	if size <= limit {
 		return nil
 	}

@@ -121,7 +121,7 @@ func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec, probe
 	if spec.Checkpoint.GetStorage() != holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM {
 		return failure.InvalidRequest("settings", "a SQL job needs checkpoints in a directory; set execution.checkpointing.dir on the nodes, or with SET")
 	}
-	return failure.Status(cmp.Or(checkSpecSize(spec), s.checkSinks(ctx, spec, probe)))
+	return failure.Status(cmp.Or(checkSpecSize(spec, version), s.checkSinks(ctx, spec, probe)))
 }
 
 // Submit is like the call of that name, but accepts a plan.

@@ -12,6 +12,7 @@ import (
 
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
@@ -104,8 +105,8 @@ func (f *forwarder) submitUpTo(ctx context.Context, limit int, command []byte, d
 // begin proposes a command. The function that it returns waits for the answer.
 func (f *forwarder) begin(ctx context.Context, c *internalv1.Command) (wait func() (*internalv1.CommandResult, uint64, *holdfastv1.Error)) {
 	limit := raftstore.MaxPayload
-	if c.GetSubmitJob().GetRestore() != nil {
-		limit = raftstore.MaxRarePayload // this command lists all unpublished output
+	if c.GetSubmitJob().GetRestore() != nil || traits.IsSQL(c.GetSubmitJob().GetSpec()) {
+		limit = raftstore.MaxRarePayload // this command lists all unpublished output, or has the plans of many views
 	}
 	got := make(chan Answer, 1)
 	if b, err := proto.Marshal(c); err != nil {

@@ -10,11 +10,9 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/engine/givensource"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
-	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -37,25 +35,17 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
 		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
 	}
-	states := 0
+	if err := graphOf(r.Spec, s, uint32(given.Parallelism), x.node.Link().ClusterVersion()); err != nil {
+		return nil, err
+	}
 	for i, planned := range s.plan.GetOperators() {
-		o := describeOperator(s.plan, planned, uint32(given.Parallelism))
+		o := r.Spec.Operators[i]
 		if relational.Single(planned) {
-			o.Parallelism = 1
 			r.OwnParallelism = append(r.OwnParallelism, o.Uid)
-		}
-		if o.Sql, err = s.part(i); err != nil {
-			return nil, err
 		}
 		if err := cmp.Or(x.describeSource(ctx, planned, o), x.describeSink(ctx, planned, o)); err != nil {
 			return nil, err
 		}
-		r.Spec.Operators = append(r.Spec.Operators, o)
-		states += len(o.States)
-	}
-	if states > coordinator.MaxStates {
-		return nil, refusal.At(-1, "54001", "the plan needs %d states, and a job may have at most %d", states, coordinator.MaxStates).
-			WithHint("a join takes six to eight; divide the script into several jobs")
 	}
 	return r, nil
 }

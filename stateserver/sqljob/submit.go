@@ -135,19 +135,19 @@ func (x *submission) compile(ctx context.Context) (*stored, error) {
 	switch {
 	case script.Explain:
 		x.response.Explanation = plan.ExplainViews(script.Plan) + plan.Explain(script.Plan)
-		return nil, nil
+		return nil, x.checkLimits(script)
 	case script.Plan == nil:
 		return nil, x.drop(ctx, script.Drop)
 	}
 	if err := x.checkVersion(script.Plan); err != nil {
 		return nil, err
 	}
-	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: definitionsOf(x.request.GetText(), script.Plan)}
+	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: x.definitionsOf(x.request.GetText(), script.Plan)}
 	s := &stored{plan: script.Plan, script: kept}
 	if !feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) {
 		return s, nil
 	}
-	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= maxStored {
+	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= x.maxStored() {
 		kept.Text = text
 		kept.Database = x.request.GetDatabase()
 		kept.Directory = x.request.GetDirectory()

@@ -21,14 +21,12 @@ import (
 const (
 	// A comparison returns defaultShown differing rows of each view, and at most maxShown of all views.
 	defaultShown, maxShown = 20, 1000
-	// maxStored limits a plan together with its definitions, so that these never make a job too large.
-	maxStored = 160 << 10
 )
 
 // definitionsOf returns what Verify needs of a script, or "".
-func definitionsOf(script string, p *planv1.Plan) string {
+func (x *submission) definitionsOf(script string, p *planv1.Plan) string {
 	text, err := plan.Definitions(script)
-	if err != nil || len(text)+proto.Size(p) > maxStored {
+	if err != nil || len(text)+proto.Size(p) > x.maxStored() {
 		return ""
 	}
 	return text

@@ -35,7 +35,7 @@ func (o *Service) helloTimeout() time.Duration {
 }
 
 // maxUIDs and maxUIDBytes limit the operator uids in Hello, which are reported to the leader.
-const maxUIDs, maxUIDBytes = coordinator.MaxOperators, 128
+const maxUIDs, maxUIDBytes = coordinator.MaxSQLOperators, 128
 
 // resumePause is how long a resume waits before retrying after it proposed an outdated token.
 const resumePause = 20 * time.Millisecond

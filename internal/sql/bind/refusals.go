@@ -42,8 +42,8 @@ const (
 )
 
 const (
-	// maxWork limits the parts of all queries, with views and functions written out.
-	maxWork = 200_000
+	// maxWork limits the parts of a statement, with views and functions written out, and maxScriptWork those of all statements.
+	maxWork, maxScriptWork = 200_000, 2_000_000
 	// maxColumns is PostgreSQL's limit for a table, less one for the surrogate key.
 	maxColumns = 1599
 )
@@ -157,7 +157,7 @@ func checkWidth(columns int, offset int32) error {
 // spend counts work, and refuses a script that takes too much.
 func (b *binder) spend(work int) error {
 	b.work += work
-	if b.work > maxWork {
+	if b.work-b.earlierWork > maxWork || b.work > maxScriptWork {
 		return refusal.At(b.offset, tooComplex, "the script is too large once its views and functions are written out").
 			WithHint("keep a part that is used many times in a materialized view of another job")
 	}

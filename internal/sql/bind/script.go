@@ -90,6 +90,8 @@ type binder struct {
 	// offset is the position of the current statement.
 	offset      int32
 	work, depth int
+	// earlierWork is the work for the statements before the current one.
+	earlierWork int
 	drops       bool
 }
 
@@ -158,6 +160,7 @@ func (b *binder) openSession() (err error) {
 }
 
 func (b *binder) statement(n *ast.Node) error {
+	b.earlierWork = b.work
 	switch s := n.Node.(type) {
 	case *ast.Node_SelectStmt:
 		return b.bareSelect(n)

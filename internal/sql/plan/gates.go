@@ -15,7 +15,7 @@ func (b *builder) addGates(outputs []*logical.Output) error {
 	gates := map[*logical.Endpoint]*planv1.Operator{}
 	for _, o := range outputs {
 		b.final = onlyAppends(o)
-		in, err := b.emit(o.Query)
+		in, err := b.emitQuery(o.Query)
 		if err != nil {
 			return err
 		}

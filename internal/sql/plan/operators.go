@@ -12,11 +12,11 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
+// These limits are for the operators that one query adds. The cluster limits the whole job.
 const (
-	maxOperators = 250
-	// maxPlanBytes leaves room for the rest of the job in one command of the log.
-	maxPlanBytes = 200 << 10
-	// maxParts limits the expressions of a plan, so that a plan which is far too large is refused before it is encoded.
+	maxOperators = 500
+	maxPlanBytes = 512 << 10
+	// maxParts limits the expressions, so that a plan which is far too large is refused before it is encoded.
 	maxParts = maxPlanBytes / 6
 )
 
@@ -47,15 +47,24 @@ func build(outputs []*logical.Output) (*planv1.Plan, error) {
 		return nil, err
 	}
 	b.addEventTimes()
-	if len(b.plan.Operators) > maxOperators || proto.Size(b.plan) > maxPlanBytes {
-		return nil, tooLarge()
-	}
 	return nameLayouts(proto.CloneOf(b.plan)), nil // the copy shares no parts
 }
 
+// emitQuery emits the operators of a whole query, within its limits.
+func (b *builder) emitQuery(n *logical.Node) (stream, error) {
+	b.parts = 0
+	before := len(b.plan.Operators)
+	out, err := b.emit(n)
+	added := &planv1.Plan{Operators: b.plan.Operators[before:]}
+	if err == nil && (len(added.Operators) > maxOperators || proto.Size(added)+proto.Size(&planv1.Operator{Inputs: out.edges}) > maxPlanBytes) {
+		return out, tooLarge()
+	}
+	return out, err
+}
+
 func tooLarge() error {
-	return refusal.At(-1, "54001", "a plan may have at most %d operators and %d KiB", maxOperators, maxPlanBytes>>10).
-		WithHint("divide the script into several jobs, and move long lists to a table")
+	return refusal.At(-1, "54001", "the plan of a query may have at most %d operators and %d KiB", maxOperators, maxPlanBytes>>10).
+		WithHint("keep a part of it in a materialized view of another job, and move long lists to a table")
 }
 
 func (b *builder) add(kind string, op *planv1.Operator) uint32 {

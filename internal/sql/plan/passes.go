@@ -44,6 +44,8 @@ func rewrite(bound *bind.Script, observe logical.Observer) error {
 	r := newRewriter(bound)
 	for _, p := range passes {
 		for _, o := range bound.Outputs {
+			r.budget = maxCopied
+			r.subqueryRemover.work = 0
 			before := o.Query
 			o.Query = p.apply(r, before)
 			if r.err != nil {
@@ -58,7 +60,7 @@ func rewrite(bound *bind.Script, observe logical.Observer) error {
 }
 
 const (
-	// maxCopied limits the parts of expressions that all rewrites of a script copy.
+	// maxCopied limits the parts of expressions that one pass copies in one query.
 	maxCopied = 1_000_000
 	// maxGrown is the size up to which a substitution may repeat expressions.
 	maxGrown = 2000
@@ -78,7 +80,7 @@ type rewriter struct {
 }
 
 func newRewriter(script *bind.Script) *rewriter {
-	r := &rewriter{script: script, budget: maxCopied, shared: map[*logical.Node]*logical.Node{}}
+	r := &rewriter{script: script, shared: map[*logical.Node]*logical.Node{}}
 	r.subqueryRemover = &unnester{rewriter: r, subqueries: &script.Subqueries, bodies: map[*logical.Subquery]*logical.Node{}}
 	r.now = sync.OnceValue(func() *planv1.Expr { return fixedNow(script.Outputs) })
 	return r

@@ -78,7 +78,7 @@ func TestCompile_RefusesExcess(t *testing.T) {
 		"doubling columns": nested("SELECT *, * FROM (", "SELECT 1", ") x", 60),
 		"doubling calls":   function + chain("CREATE FUNCTION f%d(x int) RETURNS int RETURN f%[2]d(1) - f%[2]d(1);", 60) + "SELECT 1",
 		"doubling values":  function + "SELECT " + nested("f0(", "cents", ")", 60) + " FROM orders",
-		"operators":        view + chain("CREATE MATERIALIZED VIEW m%d AS SELECT sum(id + %d) FROM v0;", 300),
+		"operators":        "SELECT 0" + chain(" UNION ALL (SELECT DISTINCT sum(id + %[2]d) FROM orders GROUP BY note LIMIT 2)", 170),
 		"copied filter":    view + "SELECT 1 FROM (TABLE v0" + strings.Repeat(" UNION ALL TABLE v0", 150) + ") x WHERE id IN (0" + chain(",%[2]d", 20_000) + ")",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -99,7 +99,8 @@ func TestCompile_AcceptsLargeScripts(t *testing.T) {
 		"SELECT id FROM orders o WHERE true" + chain(" AND EXISTS (SELECT FROM orders WHERE customer = o.id AND cents < o.cents + %[2]d)", 10),
 		"SELECT " + nested("(SELECT max(id) FROM orders WHERE cents = o.cents AND customer = ", "1", ")", 20) + " FROM orders o",
 		"VALUES (0, 0)" + chain(", (%d, %d)", 5000),
-		"SELECT 1 FROM orders o0" + chain(" JOIN orders o%d ON o%[1]d.id = o%d.customer", 64),
+		"SELECT 1 FROM orders o0" + chain(" JOIN orders o%d ON o%[1]d.id = o%d.customer", 156),
+		chain("CREATE MATERIALIZED VIEW m%d AS SELECT sum(cents) FROM orders JOIN customers c ON c.id = customer + %d;", 200),
 		nested("SELECT id + id AS id FROM (", "TABLE orders", ") x WHERE id > 0", 60),
 	} {
 		mustCompile(t, script)

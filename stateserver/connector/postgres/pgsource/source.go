@@ -45,7 +45,10 @@ const (
 	emitInserts                           = "inserts"
 	ignore                                = "ignore"
 
-	maxTables = 100
+	// MaxTables limits the tables of a source.
+	MaxTables = 100
+	// MaxSQLTables is the same limit for a SQL job, whose views share one source.
+	MaxSQLTables = 1000
 	// splitTopic names the only split. It does not depend on the tables, so that a new version of the job may change the tables.
 	splitTopic = "changes"
 )
@@ -76,9 +79,13 @@ func parse(spec connector.Spec, env *connector.Env) (_ *config, err error) {
 		return nil, err
 	}
 	invalid := func(name string) bool { return name == "" || strings.ContainsRune(name, 0) }
+	limit := MaxTables
+	if spec.SQL != nil {
+		limit = MaxSQLTables
+	}
 	switch n := len(spec.Topics); {
-	case n == 0 || n > maxTables:
-		return nil, fmt.Errorf("the source must have 1 to %d tables, got %d", maxTables, n)
+	case n == 0 || n > limit:
+		return nil, fmt.Errorf("the source must have 1 to %d tables, got %d", limit, n)
 	case slices.ContainsFunc(spec.Topics, invalid) || strings.ContainsRune(c.Publication, 0):
 		return nil, errors.New("the names of the tables and of the publication must not be empty or contain the character U+0000")
 	case c.Slot != "" && !slotName.MatchString(c.Slot):
