@@ -21,3 +21,7 @@ SELECT id, (SELECT sum(current_date - b.at::date) FROM b WHERE b.k = a.k AND a.a
 SELECT id, today FROM a LEFT JOIN (SELECT current_date AS today) t ON at::date = today;
 SELECT day, count(id) FROM (SELECT * FROM (VALUES (date '2024-03-30'), ('2024-04-01')) d (day) WHERE day < now()) d LEFT JOIN a ON at::date = day GROUP BY 1;
 SELECT id FROM (SELECT id, now() - at AS waiting FROM a) unused;
+SELECT day, count(id) FROM generate_series(current_date - 2, current_date, '1 day') day LEFT JOIN a ON at::date = day GROUP BY 1;
+SELECT day, count(id) FROM generate_series('2024-03-28 15:00', now(), '1 day') day LEFT JOIN a ON at < day GROUP BY 1;
+SELECT id, generate_series(at, now(), '20 hours') FROM a;
+SELECT id, due FROM a LEFT JOIN generate_series(at, now(), '1 day') due ON true;

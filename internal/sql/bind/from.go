@@ -115,13 +115,10 @@ func (b *binder) tableFunction(env environment, f *ast.RangeFunction) (*relation
 	offset := locate(f.Functions[0])
 	call := f.Functions[0].GetList().Items[0].GetFuncCall()
 	name := strings.Join(words(call.GetFuncname()), ".")
-	hint := "FROM takes the functions " + strings.Join(tableFunctions, ", ")
-	if err := cmp.Or(
-		only(f, offset, "functions", "alias"),
-		forbid(call == nil, offset, "an expression in FROM", hint),
-		forbid(!slices.Contains(tableFunctions, name) || env.server != nil, offset, "the function "+name+" in FROM", hint),
-		only(call, offset, "funcname", "args", "funcformat"),
-	); err != nil {
+	if !slices.Contains(tableFunctions, name) || env.server != nil {
+		return b.rowFunctions(env, f)
+	}
+	if err := cmp.Or(only(f, offset, "functions", "alias"), only(call, offset, "funcname", "args", "funcformat")); err != nil {
 		return nil, err
 	}
 	if name == "lookup" {
@@ -171,7 +168,8 @@ func (b *binder) product(left, right *relation, outer [2]bool, offset int32) (*r
 		tables: left.tables,
 		keyed:  left.keyed,
 
-		lateral: right.fromLeft,
+		lateral:   right.fromLeft,
+		positions: slices.Concat(left.positions, logical.Shift(right.positions, width)),
 	}
 	for _, k := range right.keyed {
 		r.keyed = append(r.keyed, keyedTable{k.start + width, k.width, k.key})

@@ -133,7 +133,8 @@ func (s *selection) grouped() (*logical.Node, error) {
 			n.Calls = append(n.Calls, a.call)
 		}
 	}
-	whole := logical.New(n, s.from.node.Select(inputs))
+	in, inputs, _ := expandAll(s.from.node, inputs)
+	whole := logical.New(n, in.Select(inputs))
 	if len(s.sets) <= 1 {
 		return s.padSet(whole, logical.Range(n.Keys)).Where(s.having...), nil
 	}

@@ -104,7 +104,8 @@ func (s *selection) distinctOn(order []*planv1.SortKey) (*planv1.Top, error) {
 
 // checkOwnOrder refuses a Top that relies on the order of a subquery. PostgreSQL does not promise that order, but usually keeps it.
 func checkOwnOrder(top *planv1.Top, sorted bool, construct string, offset int32) error {
-	return forbid(sorted && len(top.Order) == 0, offset, construct+" that relies on the order of a subquery or view", "repeat the ORDER BY here")
+	return forbid(sorted && len(top.Order) == 0, offset, construct+" that relies on the order of a subquery or view",
+		"repeat the ORDER BY here; for the rows of a function, order by the column of WITH ORDINALITY")
 }
 
 // limit applies LIMIT and OFFSET to q and, if byRank is set, to its window function.

@@ -41,7 +41,8 @@ func (r *outerRow) parameter(e *planv1.Expr) *planv1.Expr {
 // read returns a field of the row as a subquery sees it.
 func (r *outerRow) read(f field, offset int32) field {
 	r.selection.mention(f, offset)
-	return field{f.name, r.parameter(f.value), f.origin}
+	f.value = r.parameter(f.value)
+	return f
 }
 
 // provides reports whether the search for a column ends at this relation.

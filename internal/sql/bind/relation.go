@@ -18,8 +18,10 @@ type relation struct {
 	fields []field
 	tables []rangeTable
 	keyed  []keyedTable
-	// sorted is set if a subquery has ORDER BY.
+	// sorted is set if a subquery has ORDER BY, and for a function that returns rows.
 	sorted bool
+	// positions has the ordinality of each such function.
+	positions []*planv1.Expr
 	// lookup is the call, if the relation is lookup(t).
 	lookup *ast.FuncCall
 	// fromLeft has the values that the relation reads through LATERAL. A join has its right side's in lateral, until finishJoin.
@@ -34,6 +36,8 @@ type field struct {
 	value *planv1.Expr
 	// origin is nil unless the script reads the field from a view of a database.
 	origin *viewColumn
+	// isRow is set for the only column of a function, which the name of its table also stands for.
+	isRow bool
 }
 
 // rangeTable is a name that can qualify columns.
@@ -54,7 +58,8 @@ func fieldNames(fields []field) []string {
 
 func shiftFields(fields []field, distance int) []field {
 	return logical.Map(fields, func(f field) field {
-		return field{f.name, logical.Shift([]*planv1.Expr{f.value}, distance)[0], f.origin}
+		f.value = logical.Shift([]*planv1.Expr{f.value}, distance)[0]
+		return f
 	})
 }
 
@@ -92,6 +97,9 @@ func (r *relation) qualified(ref *ast.ColumnRef) ([]field, error) {
 }
 
 func (r *relation) find(ref *ast.ColumnRef) (field, error) {
+	if f, ok := r.functionValue(ref); ok {
+		return f, nil
+	}
 	fields, err := r.qualified(ref)
 	if err != nil {
 		return field{}, err

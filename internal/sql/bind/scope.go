@@ -201,6 +201,8 @@ func (s scope) resolveCall(call *ast.FuncCall) (*planv1.Expr, error) {
 		return nil, refusal.Unsupported(call.Location, name+" WITHIN GROUP", "count the earlier rows with count(*) FILTER (WHERE ...)")
 	case windowFunctions[name].function != 0:
 		return nil, refusal.At(call.Location, wrongObject, "window function %s requires an OVER clause", name)
+	case expr.IsRowFunction(name):
+		return nil, s.noteRowCall(call)
 	case scalar.IsAggregate(name):
 		return s.ownedAggregate(name, call)
 	case s.env.server != nil || scalar.IsFunction(name):

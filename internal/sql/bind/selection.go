@@ -31,6 +31,8 @@ type selection struct {
 	windowInputs []*planv1.Expr
 	// lastRank is set if the last window has only a rank.
 	lastRank logical.Top
+	// rowCalls has the calls in the targets that return rows.
+	rowCalls []*ast.FuncCall
 	// mentions says where each column of FROM is first used outside an aggregate.
 	mentions map[int]mention
 }
@@ -150,7 +152,7 @@ func (s *selection) finish() (*query, error) {
 		return nil, err
 	}
 	distinctOn, err := s.distinctOn(q.order)
-	if err := cmp.Or(err, s.checkNamedWindows()); err != nil {
+	if err := cmp.Or(err, s.checkNamedWindows(), s.checkRowCalls(distinctOn != nil)); err != nil {
 		return nil, err
 	}
 	if len(q.order) > 0 && distinctOn == nil {
@@ -173,7 +175,9 @@ func (s *selection) finish() (*query, error) {
 			return nil, err
 		}
 	}
-	q.node = s.windowed(q.node)
+	var targets []*planv1.Expr
+	q.node, targets = s.windowed(q.node)
+	s.project(q, targets, len(q.order)+len(s.stmt.DistinctClause) == 0 && !grouped)
 	switch {
 	case distinct && len(s.targets) > len(s.names):
 		offset := scalar.Offset(s.stmt.SortClause[0].GetSortBy().Node)

@@ -181,8 +181,8 @@ func (s *selection) windowOperation(calls []int) logical.Partitioned {
 	return logical.Window{Partition: w.Partition, Order: w.Order, Calls: logical.Map(calls, func(i int) *planv1.WindowCall { return s.windowCalls[i].call })}
 }
 
-// windowed applies the window functions, and computes the targets.
-func (s *selection) windowed(in *logical.Node) *logical.Node {
+// windowed applies the window functions, and returns the targets over their node.
+func (s *selection) windowed(in *logical.Node) (*logical.Node, []*planv1.Expr) {
 	results := map[int]int{}
 	for _, calls := range s.byWindow() {
 		columns := in.Columns()
@@ -193,18 +193,18 @@ func (s *selection) windowed(in *logical.Node) *logical.Node {
 		in = logical.New(op, in.Select(columns))
 		s.lastRank, _ = op.(logical.Top)
 	}
-	return in.Select(logical.Renumber(s.targets, func(i int) int {
+	return in, logical.Renumber(s.targets, func(i int) int {
 		if i < firstWindowColumn {
 			return i
 		}
 		return results[i]
-	}))
+	})
 }
 
 // sortsByRank reports whether the first n rows of the result have ranks of at most n, so that LIMIT also limits the window function.
 func (s *selection) sortsByRank(order []*planv1.SortKey) bool {
 	ranking := s.ranking(logical.Range(len(s.windowCalls)))
-	if ranking == 0 {
+	if ranking == 0 || len(s.rowCalls) > 0 {
 		return false
 	}
 	w := s.windowCalls[0]

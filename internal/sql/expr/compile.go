@@ -104,6 +104,8 @@ type call struct {
 	result *planv1.Type
 	exprs  []*planv1.Expr
 	args   []Func
+	// `generate` is set by the builder of a function that returns rows.
+	generate rowGenerator
 }
 
 // builder compiles the calls of a function.

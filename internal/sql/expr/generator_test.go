@@ -16,7 +16,7 @@ import (
 var callables = sync.OnceValue(func() map[planv1.Kind][][]expr.Overload {
 	byResult := map[planv1.Kind][][]expr.Overload{}
 	for _, o := range expr.Overloads() {
-		if !o.Operator && !expr.IsFunction(o.Name) || expr.IsAggregate(o.Name) {
+		if !o.Operator && !expr.IsFunction(o.Name) || expr.IsAggregate(o.Name) || expr.IsRowFunction(o.Name) {
 			continue
 		}
 		functions := byResult[o.Result]

@@ -259,6 +259,7 @@ var table = []struct {
 		{517, "jsonb_build_array", "any...: jsonb", lenient | neverNull, buildJSON("[", "]")},
 		{518, "jsonb_build_object", "any...: jsonb", lenient | neverNull, buildJSON("{", "}")},
 	}},
+	{"Functions that return rows", rowFunctions},
 	{"Aggregates", []function{
 		{900, "count", "any?: int8", 0, nil},
 		{901, "sum", "int2: int8, int4: int8, int8: numeric, " + each("numeric float4 float8 interval", "T: T"), 0, nil},

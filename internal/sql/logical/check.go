@@ -2,6 +2,7 @@ package logical
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -67,6 +68,8 @@ func (n *Node) checkOperation() (err error) {
 		err = checkConditions(n.Exprs)
 	case ClockRow:
 		err = checkColumns([]*planv1.Type{expr.Now().Type}, op.Values...)
+	case Expand:
+		err = checkColumns(row, op.Calls...)
 	case Lateral:
 		row = n.Types
 	case Aggregate:
@@ -78,6 +81,9 @@ func (n *Node) checkOperation() (err error) {
 	case Window:
 		err = checkColumns(row, op.operands()...)
 	case Project, Repeat, Shared, Named, Hop:
+	}
+	if AnyPart(expr.ReturnsRows, n.Exprs...) {
+		return errors.New("a function that returns rows is used as a value")
 	}
 	if len(n.Inputs) != inputs {
 		return fmt.Errorf("expected %d inputs, got %d", inputs, len(n.Inputs))

@@ -45,6 +45,8 @@ func (n *Node) settings() string {
 		return fmt.Sprintf("{Partition:%s Order:%s Calls:%s}", formatKeys(op.Partition), formatKeys(op.Order), Map(op.Calls, formatWindowCall))
 	case ClockRow:
 		return formatAll(op.Values)
+	case Expand:
+		return fmt.Sprintf("{Ordinality:%t Outer:%t} %s", op.Ordinality, op.Outer, formatAll(op.Calls))
 	case Shared:
 		return fmt.Sprintf("{Readers:%d}", op.Readers)
 	case Join, Lateral, Named, Hop:

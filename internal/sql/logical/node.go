@@ -65,6 +65,11 @@ func (n Node) With(inputs ...*Node) *Node {
 		n.Types = Map(op.Values, (*planv1.Expr).GetType)
 	case Project:
 		n.Types = Map(n.Exprs, (*planv1.Expr).GetType)
+	case Expand:
+		n.Types = slices.Concat(inputs[0].Types, Map(op.Calls, (*planv1.Expr).GetType))
+		if op.Ordinality {
+			n.Types = append(n.Types, value.TypeOf(planv1.Kind_KIND_INT8))
+		}
 	case Join:
 		n.Types = slices.Concat(inputs[0].Types, inputs[1].Types)
 	case Aggregate:

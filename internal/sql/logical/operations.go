@@ -30,6 +30,12 @@ type Project struct{}
 // Repeat emits each row Exprs[0] times.
 type Repeat struct{}
 
+// Expand emits each row once for each result of its Calls, as [planv1.Expand] does. Their arguments are columns or constants.
+type Expand struct {
+	Calls             []*planv1.Expr
+	Ordinality, Outer bool
+}
+
 // Join emits the pairs of rows for which all Exprs are true.
 type Join struct {
 	// Outer says for each side whether its rows are also emitted without a partner.
@@ -96,6 +102,7 @@ func (Values) isOp()    {}
 func (Filter) isOp()    {}
 func (Project) isOp()   {}
 func (Repeat) isOp()    {}
+func (Expand) isOp()    {}
 func (Join) isOp()      {}
 func (Aggregate) isOp() {}
 func (Top) isOp()       {}

@@ -114,6 +114,7 @@ func checkExpressions(p *planv1.Plan) error {
 		for _, in := range op.Inputs {
 			for _, step := range in.Steps {
 				all = append(append(all, step.GetFilter()), step.GetProject().GetValues()...)
+				all = append(all, step.GetExpand().GetCalls()...)
 			}
 		}
 	}

@@ -145,7 +145,7 @@ func (c *correlation) onDemand(n *logical.Node) *logical.Node {
 		return n
 	}
 	inputs := logical.Map(n.Inputs, c.onDemand)
-	if anyRisky(n.Exprs) {
+	if anyRisky(n.Computed()) {
 		for i, in := range inputs {
 			inputs[i] = joinNodes(c.outerValues(logical.True()).Select(nil), in, [2]bool{}, nil)
 		}

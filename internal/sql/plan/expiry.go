@@ -27,6 +27,8 @@ func (f *facts) deriveTime(n *logical.Node, inputs []stream, final bool) {
 		}
 	case logical.Filter:
 		f.times = inputs[0].times.given(n.Exprs)
+	case logical.Expand:
+		copy(f.times, inputs[0].times)
 	case logical.Repeat:
 		f.times = inputs[0].times
 	case logical.Project:

@@ -143,6 +143,11 @@ func describeSteps(steps []*planv1.Step, columns []string) (string, []string) {
 			text, columns = describeHop(kind.Hop, columns)
 			repeats += text
 			selects = ""
+		case *planv1.Step_Expand:
+			var text string
+			text, columns = describeExpand(kind.Expand, columns)
+			repeats += text
+			selects = ""
 		case *planv1.Step_Project:
 			columns = operands(kind.Project.Values, columns)
 			selects = " SELECT " + cmp.Or(list(columns), "no columns")

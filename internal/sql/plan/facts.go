@@ -72,6 +72,8 @@ func derive(n *logical.Node, inputs []*facts) *facts {
 	case logical.ClockRow:
 		f.appends = false
 		f.addKey()
+	case logical.Expand:
+		f.ofExpand(op, inputs[0])
 	case logical.Repeat:
 		copy(f.columns, inputs[0].columns)
 	case logical.Filter:

@@ -36,7 +36,7 @@ func (r *rewriter) push(n *logical.Node, conditions []*planv1.Expr) *logical.Nod
 		} else {
 			kept = conditions
 		}
-	case logical.Lateral:
+	case logical.Lateral, logical.Expand:
 		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return usesOnly(e, 0, n.Inputs[0].Width()) })
 	case logical.Repeat:
 		kept, moved = partition(conditions, expr.MayFail)

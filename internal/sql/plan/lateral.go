@@ -27,6 +27,9 @@ func (u *unnester) lateral(n *logical.Node) *logical.Node {
 }
 
 func (o *outerRows) joinRows(v invocation, outer bool) *logical.Node {
+	if n := o.expandRows(v, outer); n != nil {
+		return n
+	}
 	c := o.correlate(v)
 	values := o.attach(c, c.pull(v.Query), outer)
 	return o.node().Select(append(o.stages[0].Columns(), values...))

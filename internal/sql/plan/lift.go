@@ -18,6 +18,8 @@ func (r *rewriter) lift(n *logical.Node) *logical.Node {
 	switch op := n.Op.(type) {
 	case logical.Project, logical.Filter:
 		return r.liftOverStep(n)
+	case logical.Expand:
+		return liftOverExpand(n.Inputs[0], op)
 	case logical.Join:
 		return r.liftOverJoin(n)
 	case logical.Top, logical.Window:

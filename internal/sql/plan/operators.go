@@ -38,6 +38,12 @@ type stream struct {
 	edges []*planv1.Input
 }
 
+func (s stream) addStep(step *planv1.Step) {
+	for _, edge := range s.edges {
+		edge.Steps = append(edge.Steps, step)
+	}
+}
+
 func build(outputs []*logical.Output) (*planv1.Plan, error) {
 	b := &builder{plan: &planv1.Plan{}, known: map[string]uint32{}, counts: map[string]int{}, tables: map[*logical.Table]*reading{}}
 	if err := b.addSources(outputs); err != nil {
@@ -120,9 +126,9 @@ func (b *builder) emit(n *logical.Node) (out stream, err error) {
 	switch op := n.Op.(type) {
 	case logical.Union:
 	case logical.Hop:
-		for _, edge := range out.edges {
-			edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Hop{Hop: &planv1.Hop{Slide: op.Slide, Count: op.Count}}})
-		}
+		out.addStep(&planv1.Step{Kind: &planv1.Step_Hop{Hop: &planv1.Hop{Slide: op.Slide, Count: op.Count}}})
+	case logical.Expand:
+		out.addStep(&planv1.Step{Kind: &planv1.Step_Expand{Expand: &planv1.Expand{Calls: op.Calls, Ordinality: op.Ordinality, Outer: op.Outer}}})
 	case logical.Scan:
 		out.edges = []*planv1.Input{b.tables[op.Table].edge(op)}
 	case logical.Values:
@@ -220,7 +226,7 @@ func (b *builder) stateful(n *logical.Node, inputs []stream, t timing) ([]*planv
 	case logical.Join:
 		return b.join(n, op, inputs[0])
 	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Repeat, logical.Union, logical.Lateral, logical.Shared,
-		logical.Named, logical.Hop:
+		logical.Named, logical.Hop, logical.Expand:
 	}
 	panic(misplaced(n))
 }

@@ -80,6 +80,8 @@ func prune(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
 		return prune(*n.Inputs[0], *op.Needed)
 	case logical.Aggregate:
 		return pruneAggregate(n, op, needed)
+	case logical.Expand:
+		return pruneExpand(n.Inputs[0], op, needed)
 	case logical.Hop:
 		return pruneHop(n, needed)
 	case logical.Sessions:

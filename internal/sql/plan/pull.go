@@ -99,6 +99,8 @@ func (c *correlation) pullOperator(n *logical.Node) pulled {
 		return c.aggregate(op, p)
 	case logical.Top, logical.Window:
 		return c.partitions(op.(logical.Partitioned), p)
+	case logical.Expand:
+		return c.pullExpand(op, p)
 	case logical.Union:
 		return c.union(n, inputs)
 	case logical.Join:

@@ -21,7 +21,7 @@ func (r *rewriter) liftOverShared(n *logical.Node, op logical.Shared) *logical.N
 
 func isStateless(n *logical.Node) bool {
 	switch n.Op.(type) {
-	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Union, logical.Shared:
+	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Union, logical.Shared, logical.Expand:
 		return every(n.Inputs, isStateless)
 	case logical.Repeat, logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Lateral, logical.Named, logical.Hop,
 		logical.Sessions, logical.Clock, logical.ClockRow:

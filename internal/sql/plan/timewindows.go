@@ -106,7 +106,7 @@ func surelyAppends(n *logical.Node) bool {
 	switch op := n.Op.(type) {
 	case logical.Scan:
 		return !op.Table.Changes
-	case logical.Filter, logical.Project, logical.Union:
+	case logical.Filter, logical.Project, logical.Union, logical.Expand:
 		return every(n.Inputs, surelyAppends)
 	case logical.Join:
 		return op.Lookup

@@ -79,7 +79,7 @@ func (u *unnester) expand(n *logical.Node) *logical.Node {
 	case logical.Lateral:
 		return u.lateral(n)
 	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Top, logical.Window, logical.Union, logical.Shared,
-		logical.Named, logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow:
+		logical.Named, logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Expand:
 	}
 	return u.refuse(n, refusal.Unsupported(n.Offset, "a subquery in this place", "compute it in a derived table"))
 }
@@ -152,7 +152,7 @@ func isRisky(e *planv1.Expr) bool {
 func anyRisky(all []*planv1.Expr) bool { return slices.ContainsFunc(all, isRisky) }
 
 func hasRisks(n *logical.Node) bool {
-	return n.Any(func(below *logical.Node) bool { return anyRisky(below.Exprs) })
+	return n.Any(func(below *logical.Node) bool { return anyRisky(below.Computed()) })
 }
 
 func withArguments(call *planv1.Expr, arguments ...*planv1.Expr) *planv1.Expr {

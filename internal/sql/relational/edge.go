@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -27,6 +28,9 @@ type edge struct {
 	key, record []byte
 	// `widest` is the size of the widest row so far.
 	widest int
+	// `expansions` has the calls of each step, and `expanded` counts their results for the current row.
+	expansions [][]expr.RowsFunc
+	expanded   int
 }
 
 func (n *node) connect(receiver, input int) (err error) {
@@ -41,6 +45,9 @@ func (n *node) connect(receiver, input int) (err error) {
 	planned, panes := splitPanes(to, in.GetSteps())
 	e.planned = planned
 	if e.steps, err = c.compileSteps(planned); err != nil {
+		return err
+	}
+	if err := e.compileExpansions(); err != nil {
 		return err
 	}
 	if e.keyOf, err = c.partitioning(to, e.local.side); err != nil {
@@ -61,6 +68,7 @@ func (n *node) connect(receiver, input int) (err error) {
 func (e *edge) put(row value.Row, weight int64) error {
 	meter := &e.from.chain.meter
 	used := meter.Used
+	e.expanded = 0
 	err := e.putFrom(0, row, weight)
 	e.from.chain.noteTexts((meter.Used - used) / 2)
 	meter.Restore(used)
@@ -74,7 +82,7 @@ func (e *edge) putFrom(first int, row value.Row, weight int64) error {
 	c.noteTexts(given - valueOverhead*len(row))
 	for i, apply := range e.steps[first:] {
 		if apply == nil {
-			return e.hop(first+i, row, weight)
+			return e.multiply(first+i, row, weight)
 		}
 		next, nextWeight, err := apply(row, weight)
 		if err != nil {

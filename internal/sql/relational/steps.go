@@ -9,7 +9,7 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// step is a stateless step. The weight 0 drops the row. A hop is nil, because the edge runs it.
+// step is a stateless step. The weight 0 drops the row. A step that multiplies rows is nil, because the edge runs it.
 type step func(row value.Row, weight int64) (value.Row, int64, error)
 
 func (c *Chain) compileSteps(all []*planv1.Step) (steps []step, _ error) {
@@ -42,7 +42,7 @@ func (c *Chain) compileStep(s *planv1.Step) (step, error) {
 			projected, err := c.project(columns, row)
 			return projected, weight, err
 		}, err
-	case *planv1.Step_Hop:
+	case *planv1.Step_Hop, *planv1.Step_Expand:
 		return nil, nil
 	case *planv1.Step_Repeat:
 		times, err := expr.Compile(c.session, kind.Repeat)

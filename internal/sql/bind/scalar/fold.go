@@ -36,7 +36,7 @@ func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Ex
 	}
 	call.Arguments = args
 	b.noteTypes(e)
-	if expr.Name(e) == "collate" || !hasConstantValue(e) {
+	if expr.Name(e) == "collate" || expr.ReturnsRows(e) || !hasConstantValue(e) {
 		return e, expr.Check(b.Session, e)
 	}
 	session := *b.Session

@@ -40,8 +40,6 @@ var alternatives = []struct{ names, hint string }{
 	{"xmlagg", "write string_agg(x, ',' ORDER BY ...)"},
 	{"any_value", "use min or max"},
 	{"row_number rank dense_rank lag lead first_value last_value nth_value ntile percent_rank cume_dist", windowHint},
-	{"unnest generate_series jsonb_array_elements jsonb_array_elements_text jsonb_each jsonb_each_text jsonb_object_keys regexp_split_to_table",
-		"no function may return several rows; join with a table or with VALUES"},
 	{"regexp_matches", "write (regexp_match(text, pattern))[1]"},
 	{"string_to_array regexp_split_to_array", "use split_part"},
 	{"array_length cardinality array_to_string array_position", arrayHint},

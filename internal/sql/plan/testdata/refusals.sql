@@ -39,7 +39,10 @@ SELECT 1 FROM ^locking -- in the view "locking"
 SELECT 1 FROM ^shop.public.orders -- with a database
 SELECT 1 FROM orders TABLESAMPLE ^SYSTEM (1) -- TABLESAMPLE
 SELECT 1 FROM orders FULL JOIN LATERAL (SELECT ^id) x ON true -- INNER or LEFT
-SELECT 1 FROM ^generate_series(1, 2) -- generate_series
+SELECT 1 FROM ^crosstab('a') AS t (a int) -- the function crosstab
+SELECT ^jsonb_each(note::jsonb) FROM orders -- move the call to FROM
+SELECT DISTINCT ON (id) ^generate_series(1, id) FROM orders -- move the call to FROM
+SELECT ^row_number() OVER () FROM generate_series(5, 1, -1) -- WITH ORDINALITY
 SELECT 1 FROM ^current_date -- expression in FROM
 SELECT 1 FROM ^tumble(clicks, '1 min') -- tumble(table, time, size)
 SELECT 1 FROM tumble(clicks, ^url, '1 min') -- must be a timestamp
