@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,7 +141,11 @@ func (r *Registry) giveUp(ctx context.Context, statement string, args ...string)
 	case err != nil:
 		return r.explain(err)
 	}
-	return r.explain(r.change(ctx, ", given AS ("+statement+" WHERE (o.cluster, o.job, o.name) = (me.cluster, me.job, $2) AND o.state <> 'displaced')"+`
+	if err := r.begin(ctx); err != nil {
+		return r.explain(err)
+	}
+	err := r.change(ctx, ", given AS ("+statement+" WHERE (o.cluster, o.job, o.name) = (me.cluster, me.job, $2) AND o.state <> 'displaced')"+`
 		DELETE FROM holdfast_targets t USING me WHERE (t.job, t.name) = (me.job, $2)
-			AND NOT EXISTS (SELECT FROM holdfast_owners o WHERE o.name = $2 AND o.cluster <> me.cluster AND `+inCharge+")", args...))
+			AND NOT EXISTS (SELECT FROM holdfast_owners o WHERE o.name = $2 AND o.cluster <> me.cluster AND `+inCharge+")", args...)
+	return r.explain(cmp.Or(err, r.db.exec(ctx, "COMMIT"))) // after an error, COMMIT rolls back
 }

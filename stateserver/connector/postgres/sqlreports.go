@@ -75,12 +75,15 @@ func (r *Registry) Attend(ctx context.Context, runs func() bool) (Findings, erro
 }
 
 // Report stores the state of the job's results, if it has changed. A pooler hides the name of a session, so a job behind one renews a lease.
+// During a change of ownership Report does nothing, because that change locks the same rows in another order.
 func (r *Registry) Report(ctx context.Context, state, cause string) error {
 	return r.change(ctx, `UPDATE holdfast_owners o SET state = $2, error = nullif($3, ''), since = CASE state WHEN $2 THEN since ELSE now() END,
 			lease = CASE WHEN pooled THEN now() + interval '30 s' END
-		FROM me, (SELECT NOT $4::bool AS pooled, set_config('synchronous_commit', 'off', true)) session
-		WHERE (o.cluster, o.job) = (me.cluster, me.job) AND o.name = ANY (me.names) AND `+inCharge+` AND ((state, coalesce(error, '')) <> ($2, $3)
-			OR CASE WHEN pooled THEN coalesce(lease < now() + interval '15 s', true) ELSE lease IS NOT NULL END)`, state, cause, fmt.Sprint(r.db.isDirect()))
+		FROM me, (SELECT NOT $4::bool AS pooled, set_config('synchronous_commit', 'off', true),
+			pg_try_advisory_xact_lock_shared($5) AS unlocked) session
+		WHERE unlocked AND (o.cluster, o.job) = (me.cluster, me.job) AND o.name = ANY (me.names) AND `+inCharge+` AND ((state, coalesce(error, '')) <> ($2, $3)
+			OR CASE WHEN pooled THEN coalesce(lease < now() + interval '15 s', true) ELSE lease IS NOT NULL END)`,
+		state, cause, fmt.Sprint(r.db.isDirect()), fmt.Sprint(int64(registryLock)))
 }
 
 // Blockers returns the server's processes whose locks keep the commit of a sink waiting.

@@ -21,6 +21,7 @@ func TestSQLTargets(t *testing.T) {
 		t.Run(name, run)
 	}
 	t.Run("Omitted", d.omitted)
+	t.Run("ReportDuringClaim", d.reportDuringClaim)
 	t.Run("Crash", d.crash)
 }
 
@@ -152,4 +153,18 @@ func (d database) omitted(t *testing.T) {
 		require.NoError(t, errors.Join(err, r.Report(t.Context(), "current", "")))
 	}
 	d.expect(t, "SELECT name, state FROM holdfast_status WHERE job = 'shrinks' ORDER BY 1", "kept|current", "omitted|stopped")
+}
+
+// A report that waited for one row while it held another could deadlock with the user's command.
+func (d database) reportDuringClaim(t *testing.T) {
+	owner := postgres.Owner{Cluster: "a", Job: "reported", Results: []*planv1.Result{d.view(t, "reported", "k int PRIMARY KEY")}}
+	leader, command := d.registry(t, owner), d.registry(t, owner)
+	_, err := leader.Attend(t.Context(), func() bool { return true })
+	require.NoError(t, err)
+	require.NoError(t, command.BeginClaim(t.Context(), false))
+	require.NoError(t, leader.Report(t.Context(), "current", ""))
+	_, err = command.Commit(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, leader.Report(t.Context(), "current", ""))
+	d.expect(t, "SELECT state FROM holdfast_status WHERE job = 'reported'", "current")
 }
