@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/sqlcheck"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -62,7 +63,7 @@ func (c *comparison) asJSON(row map[string][]byte, columns []*planv1.Column) []b
 	for _, column := range columns {
 		switch text := row[column.Name]; {
 		case text == nil:
-		case column.Type.Kind == planv1.Kind_KIND_JSONB:
+		case value.IsDocument(column.Type):
 			object[column.Name] = json.RawMessage(text)
 		case column.Type.Kind == planv1.Kind_KIND_BYTEA:
 			decoded, err := hex.DecodeString(strings.TrimPrefix(string(text), `\x`))

@@ -30,12 +30,15 @@ func isOrdered(t term) bool    { return t.ordered }
 // In a template, @k stands for an expression of the family whose column is k, and @? for a condition. Some of these templates could fail,
 // but none does for the generated values.
 var templates = map[string][]string{
-	"k": {"(@k % 3)", "(@k % 5 + 1)", "(@k / 2)", "length(@s)", "abs(@k % 4)", "(12 / nullif(@k, 0))", "(@b)::integer"},
+	"k": {"(@k % 3)", "(@k % 5 + 1)", "(@k / 2)", "length(@s)", "abs(@k % 4)", "(12 / nullif(@k, 0))", "(@b)::integer", "((@a)[1])", "cardinality(@l)"},
 	"n": {"(@n + @k)", "(@n * 2)", "(@n - @n)", "round(@n, 1)", "(@k)::numeric", "(@n / 4)"},
-	"s": {"upper(@s)", "(@s || @s)", "left(@s, 1)", "(@k)::text", "(@n)::text", "(@j ->> 'a')", "(@c)::text", "(@s)::varchar(1)", "(@e)::text"},
-	"b": {"@?"},
+	"s": {"upper(@s)", "(@s || @s)", "left(@s, 1)", "(@k)::text", "(@n)::text", "(@j ->> 'a')", "(@c)::text", "(@s)::varchar(1)", "(@e)::text",
+		"array_to_string(@a, '-')", "((@l)[2])", "ROW(@k, @l)::text", "json_build_object('a', @a, 'b', ROW(@s))::text"},
+	"b": {"@?", "@?", "(@k = ANY (@a))", "(@s <> ALL (@l))", "(@a && @a)", "(@l @> @l)"},
 	"f": {"(- @f)", "(@k)::float8"},
 	"d": {"(@d)::date", "date_trunc('month', @d)", "(@d + interval '1 day')"},
+	"a": {"ARRAY[(@k % 3)::integer, 2]", "((@a)[2:])", "array_replace(@a, 1, NULL)"},
+	"l": {"(ARRAY[@s]::text[] || 'b'::text)", "string_to_array(@s, 'b')", "(@a)::text[]"},
 	"j": {"(@j -> 'a')"},
 }
 
@@ -134,10 +137,10 @@ func (g *Generator) aggregate(scope []term) term {
 	}
 	switch n := g.random.IntN(10); {
 	case n < 3:
-		argument := oneOf(g, "*", g.term(scope, anything, 1).text, "DISTINCT "+g.term(scope, isComparable, 1).text)
+		argument := oneOf(g, "*", g.term(scope, anything, 1).text, "DISTINCT "+g.term(scope, isComparable, 1).text, g.expand("DISTINCT (@k, @n)", scope, 0))
 		return term{text: "count(" + argument + ")" + only, family: integers}
 	case n < 6:
-		t := g.term(scope, func(t term) bool { return strings.Contains("knsfcdhie", t.column) }, 1)
+		t := g.term(scope, func(t term) bool { return strings.Contains("knsfcdhieal", t.column) }, 1)
 		return settled(term{text: oneOf(g, "min(", "max(") + t.text + ")" + only, family: t.family})
 	}
 	call := oneOf(g, aggregates...)

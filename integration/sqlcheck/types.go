@@ -53,7 +53,10 @@ var (
 		ordered("i", "0|1 day|7 min|-1 mon 0.000001 sec", "", sample{"interval", words("1000 years")}),
 		ordered("e", "sad|ok|happy", "", sample{name: "mood"}),
 		{column: "j", usual: words(`{"a": 1}|{"a": "b", "bb": [null]}|[]|{"a": null}|"a"`), types: []sample{{name: "jsonb"}}, comparable: true},
-		{column: "o", usual: words("{}|{1,2}|{NULL}"), types: []sample{{name: "integer[]"}}},
+		ordered("a", "{}|{1}|{1,2}|{2,NULL}|[0:1]={1,2}", "", sample{"integer[]", words("{{1,2}}|{{1},{2}}|{NULL}|{-2147483648}")}),
+		ordered("l", `{}|{a}|{a,b}|{"",NULL}`, "", sample{"text[]", words(`{"NULL","a b","\"{,"}|{{a},{é}}`)}),
+		{column: "w", usual: words(`{"a":1,"a":2}|[1e0]|"a"`), types: []sample{{name: "json"}}},
+		{column: "o", usual: words("(0,0)|(1,2.5)"), types: []sample{{name: "point"}}},
 	}
 )
 

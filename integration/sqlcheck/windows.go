@@ -20,6 +20,7 @@ func (g *Generator) collection(scope []term, only string) term {
 		term{text: "string_agg(DISTINCT " + text + ", '-'" + oneOf(g, "", " ORDER BY "+text+" DESC") + ")", family: texts},
 		term{text: "jsonb_agg(" + oneOf(g, t.text+order, "DISTINCT "+t.text, "jsonb_build_object('a', "+t.text+")"+order) + ")", family: familyOf("j")},
 		term{text: "jsonb_object_agg(coalesce(" + g.expand("@s", scope, 0) + ", 'a'), " + t.text + order + ")", family: familyOf("j")},
+		term{text: "array_agg(" + oneOf(g, text+order, "DISTINCT "+text) + ")", family: familyOf("l")},
 		term{text: oneOf(g, "mode()", "percentile_disc"+fraction) + within, family: t.family},
 		term{text: "percentile_cont" + fraction + " WITHIN GROUP (" + g.orderBy([]string{g.expand("@k", scope, 0)}) + ")", family: reals},
 	)

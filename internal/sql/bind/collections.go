@@ -10,14 +10,12 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// orderedSets has the aggregates that take WITHIN GROUP.
-var orderedSets = []string{"percentile_cont", "percentile_disc", "mode"}
-
 func checkWithinGroup(name string, call *ast.FuncCall) error {
-	switch needed := slices.Contains(orderedSets, name); {
+	switch needed := expr.TakesWithinGroup(name); {
 	case needed && !call.AggWithinGroup:
 		return refusal.At(call.Location, wrongObject, "WITHIN GROUP is required for ordered-set aggregate %s", name)
 	case needed && len(call.AggOrder) != 1:
@@ -42,9 +40,6 @@ func (s scope) bindAll(nodes []*ast.Node) (all []*planv1.Expr, _ error) {
 
 // collection binds string_agg or one of its kin. The arguments and sort keys become one value, so the planner needs no rules for them.
 func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err error) {
-	if name == "array_agg" && call.Funcformat != scalar.Subscripted {
-		return a, refusal.Unsupported(call.Location, "array_agg without one subscript", "write (array_agg(x ORDER BY ...))[1], or use jsonb_agg or string_agg")
-	}
 	args, argsErr := s.bindAll(call.Args)
 	keys, keysErr := s.bindAll(logical.Map(call.AggOrder, func(n *ast.Node) *ast.Node { return n.GetSortBy().Node }))
 	if err := cmp.Or(argsErr, keysErr, checkWithinGroup(name, call), checkWidth(len(keys), call.Location)); err != nil {
@@ -59,10 +54,14 @@ func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err err
 	if a.call, parts, err = s.scalar.Collection(name, args, call.Location); err != nil {
 		return a, err
 	}
+	if s.picked.call == call && args[0].Type.Kind != planv1.Kind_KIND_ARRAY {
+		expr.Pick(a.call)
+		parts = slices.Insert(parts, 0, s.picked.index)
+	}
 	a.origins = logical.Map(args, typed)
 	for i, e := range keys {
 		key, err := sortKey(call.AggOrder[i].GetSortBy(), logical.Intern(&parts, e), e.Type)
-		if err := cmp.Or(err, s.scalar.CheckOrder(e.Type, scalar.Offset(call.AggOrder[i]))); err != nil {
+		if err := cmp.Or(err, s.checkListOrder(e, scalar.Offset(call.AggOrder[i]))); err != nil {
 			return a, err
 		}
 		if call.AggDistinct && logical.Index(a.origins, e) < 0 {
@@ -71,13 +70,33 @@ func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err err
 		a.call.Order = append(a.call.Order, key)
 	}
 	a.call.Distinct = call.AggDistinct
-	for _, e := range a.origins {
-		if call.AggDistinct {
-			err = cmp.Or(err, s.scalar.CheckEquality(e.Type, call.Location))
-			a.call.Order = append(a.call.Order, &planv1.SortKey{Column: uint32(logical.Intern(&parts, e)), Type: e.Type})
-		}
+	for i := 0; i < len(a.origins) && call.AggDistinct && err == nil; i++ {
+		var e *planv1.Expr
+		e, err = s.distinctKey(a.origins[i], call.Location)
+		a.call.Order = append(a.call.Order, &planv1.SortKey{Column: uint32(logical.Intern(&parts, e)), Type: e.Type})
+	}
+	if len(a.call.Order) == 0 && call.Over == nil {
+		a.call.Order = keysAmong(&parts, s.from.order, s.from.node)
 	}
 	a.argument = expr.Element(parts)
 	return a, cmp.Or(err, checkOwnOrder(&planv1.Top{Order: a.call.Order}, s.from.sorted && call.Over == nil, name, call.Location),
 		only(call, call.Location, "funcname", "args", "agg_filter", "agg_distinct", "agg_order", "agg_within_group", "over", "funcformat"))
+}
+
+// distinctKey returns the sort key for an argument of a list with DISTINCT, which PostgreSQL sorts (rule Q57).
+func (s scope) distinctKey(e *planv1.Expr, offset int32) (*planv1.Expr, error) {
+	switch err := s.scalar.CheckEquality(e.Type, offset); {
+	case err != nil || e.GetConstant() != nil:
+		return e, err
+	case e.Type.Kind == planv1.Kind_KIND_JSONB && expr.CheckOrder(s.scalar.Session, value.TypeOf(planv1.Kind_KIND_TEXT)) == nil:
+		return logical.Apply("jsonb_order", e), nil
+	case s.home == nil: // no database could sort the list, and the query asks for no order
+		return e, nil
+	}
+	return e, s.checkListOrder(e, offset)
+}
+
+// checkListOrder refuses a key by which the nodes cannot sort a list.
+func (s scope) checkListOrder(key *planv1.Expr, offset int32) error {
+	return s.scalar.CheckOrder(key.Type, offset)
 }

@@ -92,7 +92,9 @@ func (b *binder) fromItem(env environment, n *ast.Node) (r *relation, err error)
 	}
 	b.finishJoin(r)
 	r.subqueries = nil // an alias may change the meaning of their names
-	return r, cmp.Or(r.rename(alias, locate(n)), b.spend(r.node.Width()/4))
+	err = r.rename(alias, locate(n))
+	r.offerWholeRow(n)
+	return r, cmp.Or(err, b.spend(r.node.Width()/4))
 }
 
 func (b *binder) derivedTable(env environment, s *ast.RangeSubselect) (*relation, error) {
@@ -170,6 +172,7 @@ func (b *binder) product(left, right *relation, outer [2]bool, offset int32) (*r
 
 		lateral:   right.fromLeft,
 		positions: slices.Concat(left.positions, logical.Shift(right.positions, width)),
+		wholeRows: joinWholeRows(left, right, outer),
 	}
 	for _, k := range right.keyed {
 		r.keyed = append(r.keyed, keyedTable{k.start + width, k.width, k.key})

@@ -111,6 +111,7 @@ func (s *selection) grouped() (*logical.Node, error) {
 	if err := s.checkGroupingCalls(); err != nil {
 		return nil, err
 	}
+	s.alignLists()
 	lists := [][]*planv1.Expr{s.targets, s.having, s.windowInputs}
 	declared := len(s.groups)
 	for _, e := range slices.Concat(lists...) {

@@ -29,6 +29,7 @@ func (b *binder) selectForProgram(q *query) (err error) {
 	if err := cmp.Or(b.nameAsFields(to.Columns, result.Fields), checkDistinct(namesOf(to.Columns), b.offset)); err != nil {
 		return err
 	}
+	markTexts(to.Columns, result.Fields)
 	if to.Key, err = b.keyForProgram(to.Columns); err != nil {
 		return within(err, b.offset, "key of the result")
 	}
@@ -77,10 +78,19 @@ func (b *binder) nameAsFields(columns []*planv1.Column, fields rows.Columns) err
 	return nil
 }
 
+// markTexts gives the program each array and json as a string, unless its field is a list, a map or a row.
+func markTexts(columns []*planv1.Column, fields rows.Columns) {
+	for _, c := range columns {
+		i := fields.Find(c.Name)
+		isNested := i >= 0 && slices.Contains([]rows.Kind{rows.Array, rows.Map, rows.Row}, fields[i].Type.Kind)
+		c.AsText = !isNested && (c.Type.Kind == planv1.Kind_KIND_ARRAY || c.Type.Kind == planv1.Kind_KIND_JSON)
+	}
+}
+
 // fitsField reports whether a field can take any values of a kind.
 func fitsField(kind planv1.Kind, f rows.Column) bool {
 	switch {
-	case kind == planv1.Kind_KIND_JSONB || kind == planv1.Kind_KIND_OTHER || kind == planv1.Kind_KIND_INTERVAL:
+	case kind == planv1.Kind_KIND_JSONB || kind == planv1.Kind_KIND_JSON || kind == planv1.Kind_KIND_OTHER || kind == planv1.Kind_KIND_INTERVAL:
 		return true
 	case f.Type.Kind.Numeric():
 		return kind >= planv1.Kind_KIND_INT2 && kind <= planv1.Kind_KIND_NUMERIC

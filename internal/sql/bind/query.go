@@ -1,6 +1,7 @@
 package bind
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -58,6 +59,9 @@ func (q *query) relation(name tableName) *relation {
 	r := &relation{node: q.visible(), sorted: q.sorted}
 	for i, column := range q.names {
 		r.fields = append(r.fields, field{name: column, value: r.node.Column(i)})
+	}
+	if q.unsortable == nil && !slices.ContainsFunc(q.order, func(k *planv1.SortKey) bool { return int(k.Column) >= len(q.names) }) {
+		r.order = q.order
 	}
 	if name.name != "" {
 		r.tables = []rangeTable{{name, r.fields}}
@@ -153,7 +157,7 @@ func (b *binder) values(env environment, lists []*ast.Node, target []*planv1.Col
 			if err == nil && i < len(target) {
 				e, err = b.assign(e, target[i], scalar.Offset(n))
 			}
-			if err != nil {
+			if err := cmp.Or(err, forbid(scalar.IsStar(n), scalar.Offset(n), "* in VALUES", "name the columns")); err != nil {
 				return nil, err
 			}
 			column = append(column, e)

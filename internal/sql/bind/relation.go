@@ -20,6 +20,11 @@ type relation struct {
 	keyed  []keyedTable
 	// sorted is set if a subquery has ORDER BY, and for a function that returns rows.
 	sorted bool
+	// order is that ORDER BY, if the nodes can sort by it and the subquery selects its columns.
+	order []*planv1.SortKey
+	// table is set if the relation is one table.
+	table     *foreignTable
+	wholeRows map[tableName]wholeRow
 	// positions has the ordinality of each such function.
 	positions []*planv1.Expr
 	// lookup is the call, if the relation is lookup(t).
@@ -104,13 +109,7 @@ func (r *relation) find(ref *ast.ColumnRef) (field, error) {
 	if err != nil {
 		return field{}, err
 	}
-	name := ref.Fields[len(ref.Fields)-1].GetString_().GetSval()
-	f, err := findField(fields, name, ref.Location)
-	isTable := len(ref.Fields) == 1 && slices.ContainsFunc(r.tables, func(t rangeTable) bool { return t.name.name == name })
-	if isStar(ref) || err != nil && isTable && !slices.Contains(fieldNames(fields), name) {
-		return field{}, refusal.Unsupported(ref.Location, "a whole row as a value", "name a column")
-	}
-	return f, err
+	return findField(fields, ref.Fields[len(ref.Fields)-1].GetString_().GetSval(), ref.Location)
 }
 
 func findField(fields []field, name string, offset int32) (field, error) {

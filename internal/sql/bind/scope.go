@@ -50,6 +50,7 @@ type scope struct {
 	windows   bool
 	// arguments has the values of $1, $2 and so on.
 	arguments []*planv1.Expr
+	picked    subscripted
 }
 
 // plain returns the scope of a clause that may have neither aggregates nor window functions.
@@ -102,7 +103,7 @@ func isText(t *planv1.Type) bool {
 
 // inheritCollate marks the collation of e as explicit if e is computed from an expression with COLLATE.
 func inheritCollate(e *planv1.Expr, origins ...*planv1.Expr) *planv1.Expr {
-	if isText(e.Type) && slices.ContainsFunc(origins, expr.HasExplicitCollation) {
+	if value.IsCollatable(e.Type) && slices.ContainsFunc(origins, expr.HasExplicitCollation) {
 		e, _ = expr.Collate(e, e.Type.Collation) // only other types are refused
 	}
 	return e
@@ -161,11 +162,13 @@ func (s scope) resolve(n *ast.Node) (*planv1.Expr, error) {
 	case *ast.Node_ColumnRef:
 		f, err := s.findColumn(n.ColumnRef)
 		if err != nil {
-			return nil, err
+			return s.wholeRow(n.ColumnRef, err)
 		}
 		f.origin.note(n.ColumnRef.Location)
 		s.selection.mention(f, n.ColumnRef.Location)
 		return s.repeat(f.value)
+	case *ast.Node_AIndirection:
+		return s.pickedElement(n.AIndirection)
 	case *ast.Node_SubLink:
 		return s.subLink(n.SubLink)
 	case *ast.Node_GroupingFunc:

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -56,6 +58,9 @@ func checkWritable(t *foreignTable, columns []*planv1.Column, offset int32) erro
 	for _, c := range columns {
 		if t.Generated[c.Name] != "" {
 			return refusal.At(offset, wrongObject, "cannot insert into the generated column %q", c.Name).WithHint("list the other columns after the table")
+		}
+		if value.Has(c.Type, planv1.Kind_KIND_RECORD) {
+			return refusal.Unsupported(offset, fmt.Sprintf("a row as the value of the column %q", c.Name), "convert it with to_jsonb, or select its fields")
 		}
 		if c.Metadata != "" {
 			return refusal.Unsupported(offset, "writing to a column with the option metadata", "declare the target without that column")

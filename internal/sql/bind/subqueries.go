@@ -10,12 +10,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
 var subqueryUses = map[ast.SubLinkType]logical.Use{
 	ast.SubLinkType_EXPR_SUBLINK: logical.Scalar, ast.SubLinkType_EXISTS_SUBLINK: logical.Exists,
-	ast.SubLinkType_ANY_SUBLINK: logical.Some, ast.SubLinkType_ALL_SUBLINK: logical.Some,
+	ast.SubLinkType_ANY_SUBLINK: logical.Some, ast.SubLinkType_ALL_SUBLINK: logical.Some, ast.SubLinkType_ARRAY_SUBLINK: logical.Scalar,
 }
 
 // knownSubquery is a subquery that has an id.
@@ -26,17 +27,17 @@ type knownSubquery struct {
 
 // subLink binds a subquery in an expression as a placeholder, whose arguments are the outer values that the subquery reads.
 func (s scope) subLink(link *ast.SubLink) (*planv1.Expr, error) {
-	use, known := subqueryUses[link.SubLinkType]
-	if err := cmp.Or(
-		forbid(!known, link.Location, "ARRAY with a subquery", "write (SELECT jsonb_agg(x ORDER BY ...) FROM ...)"),
-		forbid(s.clause == inFunction, link.Location, "a subquery in a function", "pass the subquery as an argument, or use CREATE VIEW"),
-	); err != nil {
-		return nil, err
+	if s.clause == inFunction {
+		return nil, refusal.Unsupported(link.Location, "a subquery in a function", "pass the subquery as an argument, or use CREATE VIEW")
 	}
+	use, isArray := subqueryUses[link.SubLinkType], link.SubLinkType == ast.SubLinkType_ARRAY_SUBLINK
 	row := &outerRow{scope: s}
 	env := s.env.inside(row)
 	env.needsNoColumns = use == logical.Exists
 	q, err := s.subquery(env, link.Subselect)
+	if err == nil && isArray {
+		q, err = s.collected(q, link.Location)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -58,6 +59,9 @@ func (s scope) subLink(link *ast.SubLink) (*planv1.Expr, error) {
 	e := expr.Subquery(s.identify(link, sub), t, row.Arguments)
 	if link.SubLinkType == ast.SubLinkType_ALL_SUBLINK {
 		e = logical.Apply("not", e)
+	}
+	if isArray {
+		e = logical.Apply("coalesce", e, expr.Constant(value.EmptyArray(), t))
 	}
 	return e, cmp.Or(s.spendOnTree(sub.Query, 0), s.spend(len(s.from.subqueries)))
 }

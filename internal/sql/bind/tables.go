@@ -181,7 +181,11 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 		}
 		return r, within(err, v.Location, fmt.Sprintf("view %q", t.Name))
 	}
-	return b.tableRows(t, name, !v.Inh, env.position(v.Location))
+	r, err := b.tableRows(t, name, !v.Inh, env.position(v.Location))
+	if err == nil {
+		r.table = t
+	}
+	return r, err
 }
 
 func (b *binder) databaseView(t *foreignTable, name tableName, offset int32) (*relation, error) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -81,7 +82,10 @@ func (b *binder) serverOf(use *planv1.Use) *server {
 func (b *binder) serverOfEnum(name string, fits func(labels []string) bool) *server {
 	for _, s := range b.connected {
 		for _, t := range s.tables {
-			if slices.ContainsFunc(t.Columns, func(c *planv1.Column) bool { return c.Type.Name == name && fits(c.Type.Labels) }) {
+			if slices.ContainsFunc(t.Columns, func(c *planv1.Column) bool {
+				enum := value.ElementOf(c.Type)
+				return enum.Name == name && fits(enum.Labels)
+			}) {
 				return s
 			}
 		}

@@ -57,6 +57,9 @@ func AggregateName(c *planv1.AggregateCall) string {
 	return ""
 }
 
+// Counts reports whether an aggregate is zero, and not NULL, without rows.
+func Counts(c *planv1.AggregateCall) bool { return byNumber[c.GetFunction()].has(counts) }
+
 // Extreme reports whether a call is min or max. These have no accumulator: the operator keeps their values in order.
 func Extreme(c *planv1.AggregateCall) (isMax, ok bool) {
 	name := AggregateName(c)
@@ -75,7 +78,7 @@ func Accumulators(c *planv1.AggregateCall) (func() Accumulator, error) {
 	average := name == "avg"
 	measure, isStatistic := statistics[name]
 	switch kind := c.GetArgumentType().GetKind(); {
-	case name == "count":
+	case Counts(c):
 		return func() Accumulator { return new(counter) }, nil
 	case name == "bool_and" || name == "every" || name == "bool_or":
 		return func() Accumulator { return &boolTally{decisive: name == "bool_or"} }, nil

@@ -37,7 +37,7 @@ func Apply(name string, args ...*planv1.Expr) (*planv1.Expr, error) {
 		if result.Kind == varchar {
 			result = &planv1.Type{Kind: text, Collation: result.Collation}
 		}
-		if isString(result.Kind) {
+		if value.IsCollatable(result) {
 			result = withCollation(result, cmp.Or(result.Collation, args[1].Type.Collation))
 		}
 	} else if s.traits&(equates|orders) != 0 && isMoment(kindOf(args[0])) {
@@ -53,7 +53,10 @@ func (s *signature) convert(args []*planv1.Expr) (*planv1.Type, error) {
 		if err != nil {
 			return nil, err
 		}
-		if wanted.Kind == anyKind || wanted.Kind == kindOf(arg) || wanted.Kind == text && kindOf(arg) == varchar {
+		if kindOf(arg) == unknown && s.has(needsType) {
+			return nil, s.untyped()
+		}
+		if wanted.Kind == anyKind || wanted.Kind == kindOf(arg) && wanted.Name == arg.Type.Name || wanted.Kind == text && kindOf(arg) == varchar {
 			continue
 		}
 		if args[i], err = Cast(arg, wanted, Implicit); err != nil {
@@ -61,15 +64,30 @@ func (s *signature) convert(args []*planv1.Expr) (*planv1.Type, error) {
 		}
 	}
 	collation, err := unifyCollations(args)
-	if err != nil || isString(s.result) {
-		return &planv1.Type{Kind: s.result, Collation: collation}, err
+	if err != nil {
+		return nil, err
 	}
-	return s.typeFor(s.result, args)
+	result, err := s.typeFor(s.result, args)
+	if value.IsCollatable(result) {
+		result = withCollation(result, collation)
+	}
+	return result, err
 }
 
 // typeFor returns the type of a parameter or result. All enums of a call must have one type.
 func (s *signature) typeFor(kind planv1.Kind, args []*planv1.Expr) (*planv1.Type, error) {
-	if kind != enum {
+	switch {
+	case kind == array && s.ofTexts:
+		return value.ArrayOf(value.TypeOf(text)), nil
+	case kind == array:
+		element, err := s.elementType(args)
+		if err != nil {
+			return nil, err
+		}
+		return ArrayType(element)
+	case kind == elementKind || kind == record:
+		return s.elementType(args)
+	case kind != enum:
 		return value.TypeOf(kind), nil
 	}
 	common, err := CommonType(s.name, args)
@@ -77,6 +95,31 @@ func (s *signature) typeFor(kind planv1.Kind, args []*planv1.Expr) (*planv1.Type
 		return nil, noSuchCall(s.name, args)
 	}
 	return common, nil
+}
+
+// elementType returns the one type of a call's elements, or of its rows.
+func (s *signature) elementType(args []*planv1.Expr) (*planv1.Type, error) {
+	var typed []*planv1.Expr
+	for i, arg := range args {
+		if p := s.parameter(i); kindOf(arg) != unknown && (p == array || p == elementKind || p == record) {
+			typed = append(typed, Column(i, value.Variant(value.ElementOf(arg.Type), nil, nil)))
+		}
+	}
+	switch {
+	case s.has(unifies):
+		return CommonType(s.name, typed)
+	case len(typed) == 0:
+		return nil, s.untyped()
+	case !slices.ContainsFunc(typed, func(e *planv1.Expr) bool { return !comparesWith(e.Type, typed[0].Type) }):
+		return typed[0].Type, nil
+	case kindOf(typed[0]) == record:
+		return nil, unsupported("comparing rows whose fields have different types or collations", "cast the fields")
+	}
+	return nil, noSuchCall(s.name, args)
+}
+
+func (s *signature) untyped() error {
+	return refuse("42804", "could not determine the type of the argument of %s", s.name).WithHint("add a cast")
 }
 
 // alignMoments gives both sides of a comparison of dates and timestamps the wider type.

@@ -1,6 +1,7 @@
 package expr
 
 import (
+	"cmp"
 	"math"
 	"strconv"
 
@@ -11,6 +12,8 @@ import (
 // castMayFail errs on the side of true.
 func castMayFail(from, to *planv1.Type, explicit bool) bool {
 	switch {
+	case from.Kind == array && to.Kind == array:
+		return castMayFail(value.ElementOf(from), value.ElementOf(to), explicit)
 	case sameType(from, to) && sameModifier(from, to), explicit && isString(to.Kind), from.Kind == timestamp && to.Kind == date:
 		return false
 	case to.Modifier != nil:
@@ -49,11 +52,13 @@ func unchanged(v value.Value) (value.Value, error) { return v, nil }
 // conversion returns a cast without its modifier, or nil if values stay as they are.
 func (c *call) conversion(from, to *planv1.Type) (unaryFunc, error) {
 	switch {
-	case from.Kind == to.Kind, to.Kind == other, from.Kind == boolean && to.Kind == integer:
+	case to.Kind == array:
+		return c.toArray(from, to)
+	case from.Kind == to.Kind, to.Kind == other, from.Kind == jsonb && to.Kind == jsonText, from.Kind == boolean && to.Kind == integer:
 		return nil, nil
 	case isString(to.Kind):
 		return c.toText(from)
-	case isString(from.Kind) || from.Kind == unknown || from.Kind == other:
+	case isString(from.Kind) || from.Kind == unknown || from.Kind == other || from.Kind == jsonText:
 		return c.fromText(from, to), nil
 	case from.Kind == jsonb:
 		return c.fromJSONB(to.Kind), nil
@@ -65,9 +70,39 @@ func (c *call) conversion(from, to *planv1.Type) (unaryFunc, error) {
 	return func(v value.Value) (value.Value, error) { return c.convertTime(v, from.Kind, to.Kind) }, nil
 }
 
+// toArray converts each element of an array, or of the text of an array.
+func (c *call) toArray(from, to *planv1.Type) (unaryFunc, error) {
+	read := unchanged
+	if from.Kind != array {
+		texts := value.ArrayOf(value.TypeOf(text))
+		from, read = texts, func(v value.Value) (value.Value, error) { return value.Parse(c.Session, texts, v.Text()) }
+	}
+	convert, err := c.conversion(from.Element, to.Element)
+	if convert == nil {
+		return read, err
+	}
+	return func(v value.Value) (value.Value, error) {
+		v, err := read(v)
+		if err != nil {
+			return null, err
+		}
+		return value.MapArray(to, v, convert)
+	}, err
+}
+
+// checkScalars returns the first error for a type within an array or a row.
+func checkScalars(t *planv1.Type, check func(*planv1.Type) error) (err error) {
+	for _, scalar := range value.Scalars(t) {
+		err = cmp.Or(err, check(scalar))
+	}
+	return err
+}
+
 // checkOutput returns an error unless value.AppendText prints a type as the session's database does.
 func (c *call) checkOutput(t *planv1.Type) error {
 	switch {
+	case value.IsContainer(t):
+		return checkScalars(t, c.checkOutput)
 	case isMoment(t.Kind) && !c.ISODates:
 		return unsupported("converting "+baseName(t)+" to text under a DateStyle other than ISO", "use to_char")
 	case t.Kind == interval && c.IntervalStyle != "postgres":
@@ -84,7 +119,7 @@ func (c *call) checkOutput(t *planv1.Type) error {
 
 func (c *call) toText(from *planv1.Type) (unaryFunc, error) {
 	switch from.Kind {
-	case unknown, text, varchar, enum, jsonb, other:
+	case unknown, text, varchar, enum, jsonb, jsonText, other:
 		return nil, c.checkOutput(from)
 	case char:
 		return func(v value.Value) (value.Value, error) { return value.Text(value.Unpadded(v.Text())), nil }, nil

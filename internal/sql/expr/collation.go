@@ -13,7 +13,7 @@ import (
 
 // Collate gives an expression an explicit collation. Nil stands for the default one.
 func Collate(e *planv1.Expr, collation *planv1.Collation) (*planv1.Expr, error) {
-	if !isString(kindOf(e)) && kindOf(e) != unknown {
+	if !value.IsCollatable(e.Type) && kindOf(e) != unknown {
 		return nil, refuse("42804", "collations are not supported by type %s", baseName(e.Type))
 	}
 	return newCall(collateNumber, withCollation(e.Type, collation), e), nil
@@ -21,7 +21,7 @@ func Collate(e *planv1.Expr, collation *planv1.Collation) (*planv1.Expr, error) 
 
 // HasExplicitCollation reports whether an expression has its collation from COLLATE, which overrides the collations of columns.
 func HasExplicitCollation(e *planv1.Expr) bool {
-	return e.GetCall().GetFunction() == collateNumber || isString(kindOf(e)) && slices.ContainsFunc(arguments(e), HasExplicitCollation)
+	return e.GetCall().GetFunction() == collateNumber || value.IsCollatable(e.Type) && slices.ContainsFunc(arguments(e), HasExplicitCollation)
 }
 
 // CommonCollation returns the collation of an operation on all the expressions, or nil for the default one.
@@ -60,7 +60,7 @@ func unifyCollations(args []*planv1.Expr) (*planv1.Collation, error) {
 }
 
 func (c *call) collation() *planv1.Collation {
-	if isString(c.result.GetKind()) {
+	if value.IsCollatable(c.result) {
 		return cmp.Or(c.result.Collation, c.Collation)
 	}
 	for _, e := range c.exprs {
@@ -84,6 +84,10 @@ func (c *call) checkCollation(needs traits) error {
 // CheckEquality returns an error unless value.AppendKey has PostgreSQL's equality for a type.
 func CheckEquality(s *value.Session, t *planv1.Type) error {
 	switch collation := cmp.Or(t.GetCollation(), s.Collation); {
+	case value.IsContainer(t):
+		return checkScalars(t, func(t *planv1.Type) error { return CheckEquality(s, t) })
+	case t.GetKind() == jsonText:
+		return unsupported("comparing values of type json", "cast them to jsonb")
 	case t.GetKind() == other:
 		return unsupported("comparing values of type "+t.Name, passedOnHint)
 	case isString(t.GetKind()) && collation.Nondeterministic:
@@ -94,6 +98,9 @@ func CheckEquality(s *value.Session, t *planv1.Type) error {
 
 // CheckOrder returns an error unless value.AppendSortKey has PostgreSQL's order for a type.
 func CheckOrder(s *value.Session, t *planv1.Type) error {
+	if value.IsContainer(t) {
+		return checkScalars(t, func(t *planv1.Type) error { return CheckOrder(s, t) })
+	}
 	collation := cmp.Or(t.GetCollation(), s.Collation)
 	byBytes := collation.Provider == "b" || collation.Provider != "i" && (isCLocale(collation.Collate) || cUTF8.MatchString(collation.Collate))
 	switch {

@@ -12,14 +12,24 @@ import (
 
 const elementNumber = 64
 
-// collectors has the aggregates that need all their elements in order. Each gets at least one element.
-var collectors = map[string]func(*planv1.AggregateCall, []unpacked) (value.Value, error){
-	"string_agg": joinTexts, "jsonb_agg": joinArray, "jsonb_object_agg": joinObject, "array_agg": elementAt,
-	"percentile_cont": continuousPercentile, "percentile_disc": discretePercentile, "mode": mostFrequent,
+// collectors computes the aggregates that need all their elements in order. Each gets at least one element.
+var collectors = map[uint32]func(*planv1.AggregateCall, []unpacked) (value.Value, error){
+	917: joinTexts, 918: joinArray, 919: joinObject, 920: continuousPercentile, 921: discretePercentile, 922: mostFrequent,
+	pickNumber: elementAt, 924: collectElements, 925: collectArrays, 926: joinDocuments, 927: joinMembers,
 }
 
 // IsCollection reports whether an aggregate has no accumulator, and is computed by Collect.
-func IsCollection(name string) bool { return collectors[name] != nil }
+func IsCollection(name string) bool {
+	return byName[name] != nil && byName[name][0].has(lists|withinGroup)
+}
+
+// TakesWithinGroup reports whether an aggregate is written with WITHIN GROUP.
+func TakesWithinGroup(name string) bool {
+	return byName[name] != nil && byName[name][0].has(withinGroup)
+}
+
+// IsList reports whether the result of an aggregate shows the order of its rows.
+func IsList(c *planv1.AggregateCall) bool { return byNumber[c.GetFunction()].has(lists) }
 
 // Collects is IsCollection for a call.
 func Collects(c *planv1.AggregateCall) bool { return IsCollection(AggregateName(c)) }
@@ -39,13 +49,21 @@ func Collection(name string, args []*planv1.Expr) (*planv1.AggregateCall, error)
 
 // WithoutModifier returns the type of a function's result that is one of its arguments.
 func WithoutModifier(t *planv1.Type) *planv1.Type {
-	return &planv1.Type{Kind: t.Kind, Name: t.Name, Labels: t.Labels, Collation: t.Collation}
+	return value.Variant(t, nil, t.Collation)
 }
 
 // Element returns the argument of a collection, which packs the value, any delimiter or fraction, and the sort keys. The value is a
-// jsonb for jsonb_agg, and an object with one field for jsonb_object_agg.
+// document for json_agg and jsonb_agg, and an object with one field for json_object_agg and jsonb_object_agg.
 func Element(parts []*planv1.Expr) *planv1.Expr {
 	return newCall(elementNumber, value.TypeOf(planv1.Kind_KIND_BYTEA), parts...)
+}
+
+// PartsOf returns the parts of an expression that Element has returned, or nil for any other expression.
+func PartsOf(e *planv1.Expr) []*planv1.Expr {
+	if e.GetCall().GetFunction() != elementNumber {
+		return nil
+	}
+	return arguments(e)
 }
 
 func packElement(c *call) (Func, error) {
@@ -75,27 +93,27 @@ func CollectBytes(c *planv1.AggregateCall, packed []Copies) int {
 		bytes += perElement + min(len(c.Order), 1)*len(p.Element)
 		joined += int(min(p.Count, value.MaxSize)) * len(p.Element)
 	}
-	switch AggregateName(c) {
-	case "string_agg", "jsonb_agg":
-		return bytes + 3*min(joined, value.MaxSize)
-	case "jsonb_object_agg": // it joins all different elements before it checks the size
+	switch {
+	case AggregateName(c) == "jsonb_object_agg": // it joins all different elements before it checks the size
 		for _, p := range packed {
 			bytes += perElement + 4*len(p.Element)
 		}
+	case IsList(c) && c.Function != pickNumber:
+		bytes += 3 * min(joined, value.MaxSize)
 	}
 	return bytes
 }
 
 // Collect returns the result of a collection. Tied elements keep their order.
 func Collect(c *planv1.AggregateCall, packed []Copies) (value.Value, error) {
-	name := AggregateName(c)
+	f := byNumber[c.Function]
 	all := make([]unpacked, 0, len(packed))
 	for _, p := range packed {
 		e, err := unpackElement(c, p)
 		if err != nil {
 			return null, err
 		}
-		if !e.parts[0].IsNull() || name == "jsonb_agg" {
+		if !e.parts[0].IsNull() || f.has(keepsNulls) {
 			all = append(all, e)
 		}
 	}
@@ -106,7 +124,7 @@ func Collect(c *planv1.AggregateCall, packed []Copies) (value.Value, error) {
 	if c.Distinct {
 		all = slices.CompactFunc(all, func(a, b unpacked) bool { return bytes.Equal(a.sortKey, b.sortKey) })
 	}
-	return collectors[name](c, all)
+	return collectors[c.Function](c, all)
 }
 
 func unpackElement(c *planv1.AggregateCall, p Copies) (e unpacked, err error) {

@@ -3,62 +3,30 @@ package expr
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/sql/value"
-	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
-
-// comparer returns -1, 0 or 1 for two values of a kind that are not NULL. For enums and jsonb, only equality has a meaning.
-func comparer(kind planv1.Kind) func(a, b value.Value) int {
-	switch kind {
-	case float4, float8:
-		// Go puts NaN first, and PostgreSQL puts it last.
-		return func(a, b value.Value) int { return cmp.Compare(-b.Float(), -a.Float()) }
-	case numeric:
-		return value.CompareNumerics
-	case text, varchar, bytea, uuid, enum:
-		return func(a, b value.Value) int { return strings.Compare(a.Text(), b.Text()) }
-	case char:
-		return func(a, b value.Value) int { return strings.Compare(value.Unpadded(a.Text()), value.Unpadded(b.Text())) }
-	case jsonb:
-		return func(a, b value.Value) int { return strings.Compare(document(a).Normalized(), document(b).Normalized()) }
-	case interval:
-		return func(a, b value.Value) int {
-			aDays, aMicros := a.Interval().Span()
-			bDays, bMicros := b.Interval().Span()
-			return cmp.Or(cmp.Compare(aDays, bDays), cmp.Compare(aMicros, bMicros))
-		}
-	}
-	return func(a, b value.Value) int { return cmp.Compare(a.Int(), b.Int()) }
-}
-
-func compareLabels(t *planv1.Type, a, b value.Value) (int, error) {
-	i, aErr := value.LabelIndex(t, a)
-	j, bErr := value.LabelIndex(t, b)
-	return cmp.Compare(i, j), cmp.Or(aErr, bErr)
-}
 
 // comparison returns the operator that has the given results.
 func comparison(less, equal, greater bool) builder {
 	results := &[3]value.Value{value.Bool(less), value.Bool(equal), value.Bool(greater)}
 	return func(c *call) (Func, error) {
 		switch kind := c.kind(0); {
-		case kind == enum && less != greater:
+		case value.Has(c.exprs[0].Type, enum) && less != greater:
 			return c.onBoth(func(a, b value.Value) (value.Value, error) {
-				order, err := compareLabels(c.exprs[0].Type, a, b)
+				order, err := value.CompareByLabels(c.exprs[0].Type, a, b)
 				return results[order+1], err
 			})
 		case isInteger(kind) || isMoment(kind):
 			return c.onBoth(func(a, b value.Value) (value.Value, error) { return results[cmp.Compare(a.Int(), b.Int())+1], nil })
 		}
-		compare := comparer(c.kind(0))
+		compare := value.Comparer(c.exprs[0].Type)
 		return c.onBoth(func(a, b value.Value) (value.Value, error) { return results[compare(a, b)+1], nil })
 	}
 }
 
 func notDistinct(c *call) (Func, error) {
-	compare := comparer(c.kind(0))
+	compare := value.Comparer(c.exprs[0].Type)
 	return func(row value.Row) (value.Value, error) {
 		v, err := c.evaluate(make(value.Row, 0, 2), row)
 		if err != nil {
@@ -73,7 +41,7 @@ func notDistinct(c *call) (Func, error) {
 
 func nullIf(c *call) (Func, error) {
 	left, right := c.kind(0), c.kind(1)
-	compare := comparer(left)
+	compare := value.Comparer(c.exprs[0].Type)
 	if isMoment(left) {
 		compare = func(a, b value.Value) int {
 			return cmp.Compare(c.widen(a.Int(), left, max(left, right)), c.widen(b.Int(), right, max(left, right)))
@@ -91,7 +59,7 @@ func nullIf(c *call) (Func, error) {
 // outermost returns GREATEST for the direction 1, and LEAST for -1.
 func outermost(direction int) builder {
 	return func(c *call) (Func, error) {
-		compare := comparer(c.result.Kind)
+		compare, hasLabels := value.Comparer(c.result), value.Has(c.result, enum)
 		return func(row value.Row) (value.Value, error) {
 			values, err := c.evaluate(make(value.Row, 0, 4), row)
 			result := null
@@ -101,8 +69,8 @@ func outermost(direction int) builder {
 				case v.IsNull() || err != nil:
 					continue
 				case result.IsNull():
-				case c.result.Kind == enum:
-					order, err = compareLabels(c.result, v, result)
+				case hasLabels:
+					order, err = value.CompareByLabels(c.result, v, result)
 				default:
 					order = compare(v, result)
 				}
@@ -125,7 +93,7 @@ func inConstants(c *call) (Func, error) {
 			members = append(members, v)
 		}
 	}
-	compare := comparer(c.kind(0))
+	compare := value.Comparer(c.exprs[0].Type)
 	slices.SortFunc(members, compare)
 	return c.on(0, func(v value.Value) (value.Value, error) {
 		if _, found := slices.BinarySearchFunc(members, v, compare); found {

@@ -43,10 +43,10 @@ var columns = func() (all []*planv1.Column) {
 				column.Type.Modifier = proto.Int32(200 + value.ModifierBias)
 				column.Type.Collation = &planv1.Collation{Name: "C", Provider: "c", Collate: "C", Ctype: "C"}
 			}
-			all = append(all, column)
+			all = append(all, column, &planv1.Column{Name: column.Name + "s", Type: value.ArrayOf(column.Type)})
 		}
 	}
-	return all
+	return append(all, &planv1.Column{Name: "json_0", Type: typeOf(planv1.Kind_KIND_JSON)})
 }()
 
 // bind binds an expression over the columns, and returns the name of its column.
@@ -152,7 +152,7 @@ func (d *database) literal(t *testing.T, of *planv1.Type) (string, value.Value) 
 	if d.oneIn(12) {
 		return "NULL::" + value.TypeName(of), value.Value{}
 	}
-	sample := d.sample(of.Kind)
+	sample := d.sampleOf(of)
 	v, err := value.Parse(d.session, of, sample)
 	require.NoError(t, err)
 	return quote(sample) + "::" + value.TypeName(of), v

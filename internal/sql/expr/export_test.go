@@ -20,11 +20,12 @@ type Overload struct {
 	Result             planv1.Kind
 }
 
-// Overloads returns the supported signatures, in the order of the table.
+// Overloads returns the supported signatures of scalars, in the order of the table.
 func Overloads() (all []Overload) {
 	for _, number := range slices.Sorted(maps.Keys(byNumber)) {
-		for _, s := range byName[byNumber[number].name] {
-			if s.number == number && s.traits&absent == 0 {
+		for _, s := range overloadsOf[byNumber[number]] {
+			kinds := append([]planv1.Kind{s.result}, s.parameters...)
+			if !s.has(absent) && slices.Min(kinds) >= anyKind && slices.Max(kinds) <= other {
 				all = append(all, Overload{number, s.name, s.parameters, s.required, s.variadic, isOperator(s.name), s.result})
 			}
 		}

@@ -58,11 +58,10 @@ func Name(e *planv1.Expr) string {
 // Equality returns the sides of a condition that is true exactly if value.AppendKey gives equal bytes for them, and, unless nullsMatch
 // is set, they are not NULL.
 func Equality(e *planv1.Expr) (left, right *planv1.Expr, nullsMatch, ok bool) {
-	name := Name(e)
-	if name != "=" && name != "is not distinct from" {
+	if !hasTrait(e, matchesKeys) {
 		return nil, nil, false, false
 	}
-	return arguments(e)[0], arguments(e)[1], name != "=", true
+	return arguments(e)[0], arguments(e)[1], hasTrait(e, lenient), true
 }
 
 // MayFail reports whether an expression may return an error for some row. Limits of size do not count.
@@ -78,7 +77,9 @@ func MayFail(e *planv1.Expr) bool {
 	case f.number == castNumber || f.number == assignNumber:
 		return castMayFail(args[0].Type, e.Type, f.number == castNumber)
 	case f.traits&orders != 0:
-		return kindOf(args[0]) == enum
+		return value.Has(args[0].Type, enum)
+	case f.number == anyNumber || f.number == allNumber:
+		return MayFail(elementTest(args))
 	}
 	return f.traits&total == 0 && !isSafeCall(e)
 }
@@ -90,20 +91,41 @@ func isSafeCall(e *planv1.Expr) bool {
 		return false
 	}
 	last, constant := collatedConstant(args[len(args)-1])
-	switch Name(e) {
-	case "~~", "!~~", "~~*", "!~~*":
+	switch f := functionOf(e); {
+	case f.has(safePattern):
 		return constant && !strings.HasSuffix(last.Text(), `\`)
-	case "/", "%", "mod":
-		return constant && isInteger(kindOf(e)) && last.Int() > 0
-	case "to_jsonb", "jsonb_build_array":
-		return true
-	case "jsonb_build_object":
-		return hasConstantKeys(args)
-	case "substring", "substr", "split_part":
+	case f.has(safeDivisor):
+		return constant && last.Int() > 0
+	case f.has(safeCount):
 		return len(args) == 2 || constant && last.Int() > 0
+	case f.has(makesJSON):
+		parses := kindOf(e) == jsonb && slices.ContainsFunc(args, func(arg *planv1.Expr) bool { return value.Has(arg.Type, jsonText) })
+		return !parses && (!f.has(pairsKeys) || hasConstantKeys(args))
 	}
 	return false
 }
+
+// FiltersNulls reports whether a condition cannot be true if one of its arguments is NULL, unless that argument is a constant.
+func FiltersNulls(e *planv1.Expr) bool { return hasTrait(e, filtersNulls) }
+
+// OnlyOverflows reports whether a call itself fails only beyond the 131,072 digits of a numeric.
+func OnlyOverflows(e *planv1.Expr) bool { return hasTrait(e, onlyOverflows) }
+
+// IsPlaceholder reports whether the planner replaces a call, which therefore cannot be evaluated.
+func IsPlaceholder(e *planv1.Expr) bool { return hasTrait(e, placeholder) }
+
+// Orders reports whether a call depends on the order of the type of its first argument.
+func Orders(e *planv1.Expr) bool {
+	return hasTrait(e, orders) || isQuantifier(e) && Orders(elementTest(arguments(e)))
+}
+
+// UsesOperatorClass reports whether PostgreSQL compares the first argument of a call without looking up an operator by its name.
+func UsesOperatorClass(e *planv1.Expr) bool {
+	return hasTrait(e, orders|equates) && (hasTrait(e, skipsNulls) || value.IsContainer(arguments(e)[0].Type))
+}
+
+// MakesJSON reports whether a call converts its arguments to JSON.
+func MakesJSON(e *planv1.Expr) bool { return hasTrait(e, makesJSON) }
 
 // NotNull reports whether an expression is never NULL, given the columns that are never NULL.
 func NotNull(e *planv1.Expr, column func(int) bool) bool {
@@ -119,7 +141,7 @@ func NotNull(e *planv1.Expr, column func(int) bool) bool {
 		return true
 	case f.traits&nullable != 0 || f.name == "cast" && (kindOf(args[0]) == jsonb || kindOf(e) == timeOfDay):
 		return false
-	case f.name == "coalesce" || f.name == "greatest" || f.name == "least":
+	case f.has(skipsNulls):
 		return slices.ContainsFunc(args, func(arg *planv1.Expr) bool { return NotNull(arg, column) })
 	}
 	for i, arg := range args {

@@ -138,7 +138,7 @@ func TestBind_Refusals(t *testing.T) {
 		"date_0 < »current_date":          "CURRENT_DATE is not supported",
 		"»'today'::date":                  "depends on the clock",
 		"1 + »(SELECT 1)":                 "subquery in an expression",
-		"»json_agg(text_0)":               "json_agg() is not supported",
+		"»xmlagg(text_0)":                 "xmlagg() is not supported",
 		"text_0 »< 'a'":                   `add COLLATE "C"`,
 		"»upper(text_0)":                  `under the collation "tr_TR.UTF-8"`,
 		"date_0»::text":                   "DateStyle",
@@ -242,6 +242,7 @@ func FuzzDecode(f *testing.F) {
 	for kind := boolean; kind <= enum; kind++ {
 		seeds = append(seeds, bytes.Split([]byte(extremes[kind]), []byte("|"))...)
 	}
+	seeds = append(seeds, bytes.Split([]byte(arrayShapes), []byte("|"))...)
 	mutants.Fuzz(f, seeds, 4000, func(t *testing.T, data []byte) {
 		for kind := boolean; kind <= enum; kind++ {
 			if v, err := value.Parse(d.session, typeOf(kind), string(data)); err == nil {
@@ -249,6 +250,11 @@ func FuzzDecode(f *testing.F) {
 			}
 			_, _ = value.ParseJSON(d.session, typeOf(kind), data)
 		}
+		texts := value.ArrayOf(typeOf(text))
+		if v, err := value.Parse(d.session, texts, string(data)); err == nil {
+			d.checkRoundTrips(t, texts, v)
+		}
+		_, _ = value.ParseJSON(d.session, texts, data)
 		_, _ = value.DecodeRow(nil, string(data))
 		for _, kind := range []planv1.Kind{numeric, float8, interval} {
 			if average := newAccumulator(t, "avg", kind); average.Merge(data) == nil {

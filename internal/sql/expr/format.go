@@ -67,7 +67,14 @@ func formatCall(e *planv1.Expr, args []string) string {
 		return args[0] + " IN (" + strings.Join(args[1:], ", ") + ")"
 	case name == "subscript":
 		return "(" + args[0] + ")[" + strings.Join(args[1:], "][") + "]"
-	case TakesArray(name):
+	case name == "array":
+		return "ARRAY[" + strings.Join(args, ", ") + "]"
+	case isQuantifier(e):
+		operator := Name(elementTest(arguments(e)))
+		return "(" + args[0] + " " + cmp.Or(keywords[operator], operator) + " " + word + " (" + args[1] + "))"
+	case e.GetCall().Function == fieldNumber:
+		return "(" + args[0] + ")." + arguments(e)[0].Type.Fields[constantInt(arguments(e)[1])].Name
+	case isOperator(name) && hasTrait(e, hidden):
 		return args[0] + " " + name + " ARRAY[" + strings.Join(args[1:], ", ") + "]"
 	case name == "case":
 		parts := []string{word}

@@ -16,7 +16,7 @@ import (
 var callables = sync.OnceValue(func() map[planv1.Kind][][]expr.Overload {
 	byResult := map[planv1.Kind][][]expr.Overload{}
 	for _, o := range expr.Overloads() {
-		if !o.Operator && !expr.IsFunction(o.Name) || expr.IsAggregate(o.Name) || expr.IsRowFunction(o.Name) {
+		if !o.Operator && !expr.IsFunction(o.Name) || expr.IsAggregate(o.Name) || expr.IsRowFunction(o.Name) || slices.Contains(inexact, o.Name) {
 			continue
 		}
 		functions := byResult[o.Result]
@@ -28,6 +28,9 @@ var callables = sync.OnceValue(func() map[planv1.Kind][][]expr.Overload {
 	}
 	return byResult
 })
+
+// inexact has the functions that checkPowers compares.
+var inexact = []string{"exp", "ln", "log", "log10"}
 
 var modifiedTypes = map[planv1.Kind]string{
 	numeric: "numeric(5,2)|numeric(20)|numeric(38,10)|numeric(2,2)", varchar: "varchar(2)|varchar(200)", char: "char|char(4)",
@@ -229,7 +232,7 @@ func (g *generator) special(o expr.Overload, i int, kind planv1.Kind, depth int)
 	case o.Name == "^" || strings.HasPrefix(o.Name, "pow") || strings.HasPrefix(o.Name, "make_") && !g.oneIn(4):
 		return strconv.Itoa(g.IntN(13))
 	case kind != text:
-	case i == 1 && expr.TakesArray(o.Name):
+	case i == 1 && o.Operator && o.Variadic:
 		return pick(g, []string{g.array(text, depth), "'{" + g.several(0, 2, ",", func() string { return g.oneOf(keys) }) + "}'"})
 	case o.Parameters[0] == jsonb && !g.oneIn(4):
 		return quote(g.oneOf(keys))

@@ -119,11 +119,29 @@ func jsonPath(c *call) (Func, error) {
 	}, nil
 }
 
+func jsonbByPath(c *call) (Func, error) {
+	return c.onBoth(func(v, path value.Value) (value.Value, error) {
+		j := document(v)
+		for name := range path.Elements {
+			if name.IsNull() || j == "" {
+				return null, nil
+			}
+			j = step(j, name.Text())
+		}
+		return c.found(j)
+	})
+}
+
+// pathIndex reads a part of a path as the index of an element.
+func pathIndex(name string) (int64, error) {
+	return strconv.ParseInt(strings.TrimLeft(name, " \t\n\v\f\r"), 10, 32)
+}
+
 func step(j value.JSONB, name string) value.JSONB {
 	if !j.IsArray() {
 		return field(j, name)
 	}
-	index, err := strconv.ParseInt(strings.TrimLeft(name, " \t\n\v\f\r"), 10, 32)
+	index, err := pathIndex(name)
 	if err != nil {
 		return ""
 	}
@@ -165,6 +183,18 @@ func jsonHasKeys(decisive bool) builder {
 			return value.Bool(!decisive), nil
 		}, nil
 	}
+}
+
+// jsonbHasElements is jsonHasKeys for the elements of an array.
+func jsonbHasElements(decisive bool) builder {
+	return ofTwo(func(v, names value.Value) (value.Value, error) {
+		for name := range names.Elements {
+			if !name.IsNull() && hasKey(document(v), name.Text()) == decisive {
+				return value.Bool(decisive), nil
+			}
+		}
+		return value.Bool(!decisive), nil
+	})
 }
 
 func jsonContains(a, b value.Value) (value.Value, error) {

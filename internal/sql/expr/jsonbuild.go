@@ -67,6 +67,25 @@ func jsonDelete(c *call) (Func, error) {
 	})
 }
 
+func jsonbDeleteAll(c *call) (Func, error) {
+	return c.onBoth(func(v, names value.Value) (value.Value, error) {
+		switch {
+		case len(names.Dimensions()) > 1:
+			return null, value.Errorf(value.CodeSubscript, "wrong number of array subscripts")
+		case !isContainer(document(v)):
+			return null, value.Errorf(value.CodeInvalidParameter, "cannot delete from scalar")
+		}
+		return c.found(rewrite(document(v), func(key, member value.JSONB) value.JSONB {
+			for name := range names.Elements {
+				if !name.IsNull() && isNamed(key, member, name.Text()) {
+					return ""
+				}
+			}
+			return member
+		}))
+	})
+}
+
 func stripNulls(s string) string { return string(stripMember("", value.JSONB(s))) }
 
 func stripMember(key, member value.JSONB) value.JSONB {
@@ -82,29 +101,43 @@ func stripMember(key, member value.JSONB) value.JSONB {
 // wholeHours matches a timestamp with its offset in hours, to which JSON adds minutes.
 var wholeHours = regexp.MustCompile(`(T.*[-+]\d\d)( BC)?$`)
 
-// appendAsJSON appends the argument i as to_jsonb converts it. A key is always a string.
-func (c *call) appendAsJSON(dst []byte, i int, v value.Value, isKey bool) []byte {
-	if v.IsNull() {
+// appendAsJSON appends a value as to_json converts it.
+func (c *call) appendAsJSON(dst []byte, t *planv1.Type, v value.Value) []byte {
+	switch {
+	case v.IsNull():
 		return append(dst, "null"...)
+	case t.Kind == array:
+		return value.AppendNested(dst, v, "[]", func(dst []byte, v value.Value) []byte { return c.appendAsJSON(dst, t.Element, v) })
+	case t.Kind == record:
+		return value.AppendObject(dst, t, v, c.appendAsJSON)
 	}
-	kind := c.kind(i)
-	printed := string(value.AppendText(nil, c.Session, c.exprs[i].Type, v))
-	switch kind {
+	printed := c.textInJSON(t, v)
+	if t.Kind == boolean || value.IsDocument(t) || isNumber(t.Kind) && !strings.ContainsAny(printed, "NI") {
+		return append(dst, printed...)
+	}
+	return value.AppendQuoted(dst, printed)
+}
+
+// textInJSON returns the text that a scalar has in JSON, without quotes.
+func (c *call) textInJSON(t *planv1.Type, v value.Value) string {
+	printed := string(value.AppendText(nil, c.Session, t, v))
+	switch t.Kind {
 	case boolean:
 		printed = strconv.FormatBool(v.Bool())
 	case timestamp, timestamptz:
 		printed = wholeHours.ReplaceAllString(strings.Replace(printed, " ", "T", 1), "$1:00$2")
 	}
-	if !isKey && (kind == boolean || kind == jsonb || isNumber(kind) && !strings.ContainsAny(printed, "NI")) {
-		return append(dst, printed...)
-	}
-	return value.AppendQuoted(dst, printed)
+	return printed
 }
 
 // buildJSON returns a function that puts its arguments between two brackets, which may be empty.
 func buildJSON(opening, closing string) builder {
 	isKey := func(i int) bool { return opening == "{" && i%2 == 0 }
 	return func(c *call) (Func, error) {
+		comma, colon, finish := ",", ":", parseDocument
+		if c.result.Kind == jsonText {
+			comma, colon, finish = ", ", " : ", limited
+		}
 		return func(row value.Row) (value.Value, error) {
 			values, err := c.evaluate(make(value.Row, 0, 8), row)
 			if err != nil || opening == "" && values[0].IsNull() {
@@ -112,29 +145,40 @@ func buildJSON(opening, closing string) builder {
 			}
 			out, separator := []byte(opening), ""
 			for i := 0; i < len(values) && len(out) <= value.MaxSize; i++ {
-				if isKey(i) && values[i].IsNull() {
-					return null, value.Errorf(value.CodeInvalidParameter, "argument %d: key must not be null", i+1)
-				}
-				out = c.appendAsJSON(append(out, separator...), i, values[i], isKey(i))
-				separator = ","
-				if isKey(i) {
-					separator = ":"
+				out = append(out, separator...)
+				switch t := c.exprs[i].Type; {
+				case !isKey(i):
+					out, separator = c.appendAsJSON(out, t, values[i]), comma
+				case values[i].IsNull():
+					return null, c.nullKey(i)
+				default:
+					out, separator = value.AppendQuoted(out, c.textInJSON(t, values[i])), colon
 				}
 			}
-			return parseDocument(string(out) + closing)
+			return finish(string(out) + closing)
 		}, c.checkJSONArguments(isKey)
 	}
 }
 
+func (c *call) nullKey(i int) error {
+	if c.result.Kind == jsonText && c.Version >= 16 {
+		return value.Errorf(codeNull, "null value not allowed for object key")
+	}
+	return value.Errorf(value.CodeInvalidParameter, "argument %d: key must not be null", i+1)
+}
+
 func (c *call) checkJSONArguments(isKey func(int) bool) (err error) {
 	for i, e := range c.exprs {
-		switch kind := kindOf(e); {
-		case kind == other:
+		switch {
+		case value.Has(e.Type, other):
 			return unsupported(describeCall(c.name, c.exprs), passedOnHint)
-		case isKey(i) && (kind == jsonb || i == len(c.exprs)-1):
-			return unsupported(describeCall(c.name, c.exprs), "give pairs of a key, which is no jsonb, and a value")
-		case !isMoment(kind): // JSON has dates in the style of ISO
-			err = cmp.Or(err, c.checkOutput(e.Type))
+		case isKey(i) && (value.IsDocument(e.Type) || value.IsContainer(e.Type) || i == len(c.exprs)-1):
+			return unsupported(describeCall(c.name, c.exprs), "give pairs of a key, which is no document, array or row, and a value")
+		}
+		for _, t := range value.Scalars(e.Type) {
+			if !isMoment(t.Kind) { // JSON has dates in the style of ISO
+				err = cmp.Or(err, c.checkOutput(t))
+			}
 		}
 	}
 	return err

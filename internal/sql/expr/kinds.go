@@ -34,9 +34,14 @@ const (
 	jsonb       = planv1.Kind_KIND_JSONB
 	enum        = planv1.Kind_KIND_ENUM
 	other       = planv1.Kind_KIND_OTHER
+	array       = planv1.Kind_KIND_ARRAY
+	record      = planv1.Kind_KIND_RECORD
+	jsonText    = planv1.Kind_KIND_JSON
 
 	// anyKind is a parameter that takes every type as it is.
 	anyKind planv1.Kind = -1
+	// elementKind is a parameter that takes the elements of a call's arrays.
+	elementKind planv1.Kind = -2
 )
 
 func isInteger(k planv1.Kind) bool { return k >= smallint && k <= bigint }
@@ -54,7 +59,7 @@ func category(k planv1.Kind) planv1.Kind {
 		return text
 	case isMoment(k) || k == timeOfDay:
 		return timestamptz
-	case k == bytea || k == uuid || k == jsonb:
+	case k == bytea || k == uuid || k == jsonb || k == jsonText:
 		return other
 	}
 	return k
@@ -64,9 +69,10 @@ func isPreferred(k planv1.Kind) bool {
 	return k == float8 || k == text || k == timestamptz || k == interval || k == boolean
 }
 
-// sameType ignores modifiers and collations.
+// sameType ignores modifiers and collations, except in the fields of a row.
 func sameType(a, b *planv1.Type) bool {
-	return a.GetKind() == b.GetKind() && a.GetName() == b.GetName()
+	return a.GetKind() == b.GetKind() && a.GetName() == b.GetName() &&
+		slices.EqualFunc(fieldsOf(a), fieldsOf(b), func(a, b *planv1.Column) bool { return proto.Equal(a, b) })
 }
 
 func sameModifier(a, b *planv1.Type) bool {
@@ -77,7 +83,7 @@ func sameModifier(a, b *planv1.Type) bool {
 func baseName(t *planv1.Type) string { return cmp.Or(t.GetName(), value.KindName(t.GetKind())) }
 
 func withCollation(t *planv1.Type, collation *planv1.Collation) *planv1.Type {
-	return &planv1.Type{Kind: t.Kind, Modifier: t.Modifier, Name: t.Name, Labels: t.Labels, Collation: collation}
+	return value.Variant(t, t.Modifier, collation)
 }
 
 // Context says where a cast happens. Each context allows the casts of those before it.
@@ -96,12 +102,14 @@ var widening = []planv1.Kind{smallint, integer, bigint, numeric, float4, float8,
 // castContext returns the first context that allows a cast.
 func castContext(from, to planv1.Kind) Context {
 	switch {
-	case from == to, from == unknown, to == anyKind, isString(from) && isString(to), from == timeOfDay && to == interval:
+	case from == to, from == unknown, to == anyKind, to == elementKind && from != array, isString(from) && isString(to), from == timeOfDay && to == interval:
 		return Implicit
 	case isNumber(from) && isNumber(to), isMoment(from) && isMoment(to):
 		if slices.Index(widening, from) < slices.Index(widening, to) {
 			return Implicit
 		}
+		return Assignment
+	case from == jsonText && to == jsonb, from == jsonb && to == jsonText:
 		return Assignment
 	case isString(to), to == timeOfDay && (from == timestamp || from == timestamptz || from == interval):
 		return Assignment
@@ -111,17 +119,25 @@ func castContext(from, to planv1.Kind) Context {
 	return impossible
 }
 
+// typeContext is castContext for whole types. An array converts as its elements do.
+func typeContext(from, to *planv1.Type) Context {
+	if from.Kind == array && to.Kind == array {
+		from, to = from.Element, to.Element
+	}
+	return castContext(from.Kind, to.Kind)
+}
+
 // Cast converts an expression to a type. A text keeps its collation, unless the type has one.
 func Cast(e *planv1.Expr, to *planv1.Type, context Context) (*planv1.Expr, error) {
 	from := e.Type
 	if from.Kind == unknown && e.GetCall().GetFunction() == collateNumber {
 		literal, err := Cast(arguments(e)[0], to, context)
-		if err != nil || !isString(to.Kind) {
+		if err != nil || !value.IsCollatable(to) {
 			return literal, err
 		}
 		return Collate(literal, from.Collation)
 	}
-	if isString(to.Kind) && to.Collation == nil {
+	if value.IsCollatable(to) && to.Collation == nil {
 		to = withCollation(to, from.Collation)
 	}
 	if sameType(from, to) && sameModifier(from, to) && proto.Equal(from.Collation, to.Collation) {
@@ -133,18 +149,22 @@ func Cast(e *planv1.Expr, to *planv1.Type, context Context) (*planv1.Expr, error
 	if err := checkCast(from, to, context); err != nil {
 		return nil, err
 	}
-	if context != Explicit && isString(to.Kind) && to.Modifier != nil {
+	if context != Explicit && value.IsCollatable(to) && to.Modifier != nil {
 		return newCall(assignNumber, to, e), nil
 	}
 	return newCall(castNumber, to, e), nil
 }
 
 func checkCast(from, to *planv1.Type, context Context) error {
-	needed := castContext(from.Kind, to.Kind)
+	needed := typeContext(from, to)
 	switch {
 	case sameType(from, to):
-	case from.Name == "json" && to.Kind == jsonb, from.Kind == jsonb && to.Name == "json":
-		needed = Assignment
+	case value.Has(to, record):
+		return unsupported("converting a value to a row of another type", "give all rows the same names and types of fields")
+	case from.Kind == array && to.Kind == array:
+		if err := checkCast(from.Element, to.Element, Explicit); err != nil {
+			return err
+		}
 	case to.Kind == other, from.Kind == other && (!isString(to.Kind) || !castsAsPrinted(from)):
 		return unsupported(fmt.Sprintf("a cast from %s to %s", baseName(from), baseName(to)), passedOnHint)
 	case from.Kind == bytea && isInteger(to.Kind), isInteger(from.Kind) && to.Kind == bytea: // PostgreSQL 18 has these
@@ -161,9 +181,10 @@ func checkCast(from, to *planv1.Type, context Context) error {
 	return nil
 }
 
-const passedOnHint = "values of a type that Holdfast does not know can only be selected; a json can be cast to jsonb, and a citext to text"
+const passedOnHint = "values of a type that Holdfast does not know can only be selected; a citext can be cast to text"
 
-// castsAsPrinted reports whether the cast of another type to text gives the type's output, in every session.
+// castsAsPrinted reports whether the cast of another type to text gives the type's output, in every session. The
+// arrays and json are other types in plans of release 0.4.0.
 func castsAsPrinted(t *planv1.Type) bool {
 	name := t.Name[strings.LastIndexByte(t.Name, '.')+1:]
 	return slices.Contains([]string{"json", "citext", "ltree", "hstore", "cidr", "macaddr", "oid", "text[]", "integer[]", "bigint[]", "uuid[]"}, name)
@@ -179,13 +200,16 @@ func CommonType(construct string, all []*planv1.Expr) (*planv1.Type, error) {
 			common = e.Type
 		case category(next) != category(common.Kind):
 			return nil, refuse("42804", "%s types %s and %s cannot be matched", construct, baseName(common), baseName(e.Type))
-		case castContext(common.Kind, next) == Implicit && castContext(next, common.Kind) != Implicit:
+		case typeContext(common, e.Type) == Implicit && typeContext(e.Type, common) != Implicit:
 			common = e.Type
 		}
 	}
 	common = withCollation(common, nil)
 	common.Kind = cmp.Or(common.Kind, text)
 	for _, e := range all {
+		if value.Has(common, record) && value.Has(e.Type, record) && !sameType(e.Type, common) {
+			return nil, checkCast(e.Type, common, Implicit)
+		}
 		if kindOf(e) != unknown && checkCast(e.Type, common, Implicit) != nil {
 			return nil, refuse("42846", "%s could not convert type %s to %s", construct, baseName(e.Type), baseName(common))
 		}
@@ -194,7 +218,7 @@ func CommonType(construct string, all []*planv1.Expr) (*planv1.Type, error) {
 		}
 	}
 	var err error
-	if isString(common.Kind) {
+	if value.IsCollatable(common) {
 		common.Collation, err = CommonCollation(all)
 	}
 	return common, err

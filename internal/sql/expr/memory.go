@@ -12,8 +12,7 @@ const workingCopies = 2
 
 // mayAllocate reports whether an expression computes a value of any size.
 func mayAllocate(e *planv1.Expr) bool {
-	kind := kindOf(e)
-	return e.GetCall() != nil && (isString(kind) || kind == bytea || kind == jsonb || kind == other)
+	return e.GetCall() != nil && value.IsLong(e.Type)
 }
 
 // metered makes a call count its result, and give back the memory of its arguments. The caller of the outermost call restores the meter.

@@ -197,17 +197,4 @@ func numericRoot(v value.Value) (value.Value, error) {
 	return value.Quotient(&root, value.PowerOfTen(exact-scale), scale, true)
 }
 
-const powerHint = "it takes only whole constants with an exact result; multiply instead, as in x * x, use sqrt, or apply it when you read the result"
-
-// exactPower takes only whole constants whose power is exact, such as 1024 ^ 3. Other results depend on the database's C library.
-func exactPower(c *call) (Func, error) {
-	base, baseOK := ConstantValue(c.exprs[0])
-	exponent, exponentOK := ConstantValue(c.exprs[1])
-	x, n := base.Float(), exponent.Float()
-	if !baseOK || !exponentOK || math.Mod(x, 1) != 0 || math.Mod(n, 1) != 0 || n < 0 || math.Abs(math.Pow(x, n)) >= 1<<53 {
-		return refused(powerHint)(c)
-	}
-	return always(value.Float(math.Pow(x, n))), nil
-}
-
 func pi(*call) (Func, error) { return always(value.Float(math.Pi)), nil }

@@ -2,6 +2,7 @@ package expr_test
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"unicode"
 
+	"github.com/jackc/pgx/v5/pgtype"
 	"golang.org/x/text/unicode/rangetable"
 
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -130,11 +132,26 @@ func (d *database) compare(t *testing.T, tr trial, want answer) (string, error) 
 
 var branching = regexp.MustCompile(`(?i)case|coalesce`)
 
+var builtinTypes = pgtype.NewMap()
+
+// typeWithOID takes any type that is not built in for the enum, or for its array.
+func typeWithOID(oid uint32, isArray bool) *planv1.Type {
+	t := value.Variant(mood, nil, nil)
+	if builtin, ok := builtinTypes.TypeForOID(oid); ok {
+		t = typeOf(cmp.Or(value.BuiltinKinds()[strings.TrimPrefix(builtin.Name, "_")], planv1.Kind_KIND_RECORD))
+		isArray = builtin.Name[0] == '_'
+	}
+	if isArray {
+		return value.ArrayOf(t)
+	}
+	return t
+}
+
 func compareColumn(sql string, got *planv1.Type, name string, want answer) error {
 	if want.field.Name == "" {
 		return nil
 	}
-	wanted := typeOf(min(value.KindOfOID(want.field.DataTypeOID), enum))
+	wanted := typeWithOID(want.field.DataTypeOID, got.Element != nil)
 	// PostgreSQL describes a column after it has removed dead branches, which may change the modifier that a view would have.
 	if branching.MatchString(sql) && (got.Modifier == nil || !slices.ContainsFunc(want.rows, func(s string) bool { return s != nullText })) {
 		wanted.Modifier = got.Modifier
@@ -262,6 +279,7 @@ func TestOracle_Expressions(t *testing.T) {
 			t.Errorf("want values for at least 60%% of the expressions, got %v", verdicts)
 		}
 		t.Run("views", d.checkViews)
+		t.Run("containers", d.checkContainers)
 		t.Run("patterns", d.checkPatterns)
 		t.Run("alphabet", d.checkAlphabet)
 	})

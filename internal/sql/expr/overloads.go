@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -50,9 +51,15 @@ func kindsOf(types []*planv1.Type) (kinds []planv1.Kind) {
 
 // `takes` reports whether an argument reaches a parameter, given the database's implicit casts.
 func takes(parameter, argument *planv1.Type, implicit []Conversion) bool {
-	return Covers(parameter, argument) ||
+	return Covers(parameter, argument) || takesArray(parameter, argument) ||
 		argument.Kind != parameter.Kind && castContext(argument.Kind, parameter.Kind) == Implicit ||
 		slices.ContainsFunc(implicit, func(c Conversion) bool { return c.Converts(argument, parameter) })
+}
+
+// takesArray reports whether both types are arrays of built-in types, and the argument's elements convert implicitly.
+func takesArray(parameter, argument *planv1.Type) bool {
+	from, to := value.BuiltinArray(argument.Name), value.BuiltinArray(parameter.Name)
+	return from != nil && to != nil && typeContext(from, to) == Implicit
 }
 
 // Displaces reports whether PostgreSQL may prefer the overload to the built-in one for a call, or find the call ambiguous.

@@ -58,7 +58,7 @@ func markdownTable(functions []function) string {
 		for _, s := range byName[f.name] {
 			mixed := f.overloads == pairs(integers, "") || f.overloads == pairs(floats, "")
 			if s.number == f.number && f.traits&absent == 0 && (!mixed || s.parameter(0) == s.parameter(1)) {
-				overloads[f.name] = append(overloads[f.name], "("+s.parameterList()+") → "+shortName(s.result))
+				overloads[f.name] = append(overloads[f.name], "("+s.parameterList()+") → "+s.shortName(s.result))
 			}
 		}
 	}
@@ -66,6 +66,9 @@ func markdownTable(functions []function) string {
 	names := map[string][]string{}
 	for _, f := range functions {
 		cell := strings.Join(overloads[f.name], "; ")
+		if f.has(hidden) {
+			continue
+		}
 		if names[cell] == nil {
 			cells = append(cells, cell)
 		}

@@ -96,6 +96,35 @@ var (
 	})
 )
 
+// listing returns a function of a text, a pattern and optional flags, whose result is a text[].
+func listing(use patternUse, f func(c *call, re *regexp.Regexp, s string) (value.Value, error)) builder {
+	return func(c *call) (Func, error) {
+		ignoreCase, _, flagsErr := c.flags(2, "ci")
+		re, patternErr := c.pattern(ignoreCase, use)
+		if err := cmp.Or(flagsErr, patternErr); err != nil {
+			return nil, err
+		}
+		return c.on(0, func(v value.Value) (value.Value, error) { return f(c, re, v.Text()) })
+	}
+}
+
+var regexpGroups = listing(patternUse{extent: true, groups: true}, func(c *call, re *regexp.Regexp, s string) (_ value.Value, err error) {
+	match := re.FindStringSubmatchIndex(s)
+	var b value.ArrayBuilder
+	for n := min(re.NumSubexp(), 1); n <= re.NumSubexp() && err == nil; n++ {
+		err = b.Add(group(s, match, n))
+	}
+	if match == nil || err != nil {
+		return null, err
+	}
+	return b.List(c.result)
+})
+
+var regexpSplit = listing(patternUse{extent: true, repeated: true}, func(c *call, re *regexp.Regexp, s string) (value.Value, error) {
+	const cut = "\x00" // no text has this byte
+	return c.split(re.ReplaceAllLiteralString(s, cut), cut, null)
+})
+
 // captured returns the group n of the first match. Without groups, the whole match counts as the first one.
 func captured(re *regexp.Regexp, s string, n int) value.Value {
 	if n < 1 {

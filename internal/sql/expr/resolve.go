@@ -52,12 +52,8 @@ func choose(name string, candidates []*signature, kinds []planv1.Kind) *signatur
 // hasForeignRival reports whether the literals of a call would also fit an operator of a type that Holdfast does not have.
 func hasForeignRival(name string, kinds []planv1.Kind) bool {
 	switch name {
-	case "->", "->>", "#>", "#>>":
-		return kinds[0] == unknown
-	case "-", "*", "/", "@>", "<@":
+	case "-", "*", "/", "@>", "<@", "&&", "?|":
 		return slices.Max(kinds) == unknown
-	case "?|":
-		return slices.Equal(kinds, []planv1.Kind{unknown, unknown})
 	}
 	return false
 }
@@ -67,7 +63,7 @@ func reachable(candidates []*signature, kinds []planv1.Kind) (kept []*signature)
 	for _, s := range candidates {
 		ok := s.accepts(len(kinds))
 		for i, kind := range kinds {
-			ok = ok && castContext(kind, s.parameter(i)) == Implicit
+			ok = ok && castContext(kind, s.parameter(i)) == Implicit && (kind != array || !s.has(noArrays))
 		}
 		if ok {
 			kept = append(kept, s)
@@ -167,7 +163,7 @@ func noSuchCall(name string, args []*planv1.Expr) error {
 func (s *signature) parameterList() string {
 	names := make([]string, len(s.parameters))
 	for i, kind := range s.parameters {
-		names[i] = shortName(kind)
+		names[i] = s.shortName(kind)
 		if i >= s.required && s.variadic {
 			names[i] += "..."
 		} else if i >= s.required {
@@ -177,9 +173,14 @@ func (s *signature) parameterList() string {
 	return strings.Join(names, ", ")
 }
 
-func shortName(kind planv1.Kind) string {
-	if kind == anyKind {
+func (s *signature) shortName(kind planv1.Kind) string {
+	switch {
+	case kind == anyKind:
 		return "any"
+	case kind == elementKind:
+		return "element"
+	case kind == array && s.ofTexts:
+		return "text[]"
 	}
 	return strings.ToLower(strings.TrimPrefix(kind.String(), "KIND_"))
 }

@@ -27,13 +27,12 @@ func IsMoment(t *planv1.Type) bool { return isMoment(t.GetKind()) }
 // Rising returns the only argument of a call that is not constant, if both are dates or timestamps, and the result rises with the
 // argument. The result may fall back by up to a day, where a zone's clock changes or a month is short. For other calls Rising returns nil.
 func Rising(e *planv1.Expr) (moving *planv1.Expr) {
-	places := risingPlaces[Name(e)]
-	if places == nil || !IsMoment(e.Type) {
+	if !hasTrait(e, risesFirst|risesSecond) || !IsMoment(e.Type) {
 		return nil
 	}
 	for i, arg := range arguments(e) {
 		switch v, constant := collatedConstant(arg); {
-		case !constant && moving == nil && IsMoment(arg.Type) && slices.Contains(places, i):
+		case !constant && moving == nil && IsMoment(arg.Type) && (i == 0 && hasTrait(e, risesFirst) || i == 1 && hasTrait(e, risesSecond)):
 			moving = arg
 		case !constant, v.IsNull(), kindOf(arg) == interval && !isModest(v.Interval()):
 			return nil
@@ -41,8 +40,6 @@ func Rising(e *planv1.Expr) (moving *planv1.Expr) {
 	}
 	return moving
 }
-
-var risingPlaces = map[string][]int{"cast": {0}, "+": {0, 1}, "-": {0}, "date_bin": {1}, "date_trunc": {1}, "timezone": {1}}
 
 // isModest reports whether each part of an interval is within a thousand years, so that its microseconds cannot overflow.
 func isModest(i value.Interval) bool {

@@ -27,6 +27,10 @@ func TestOracle_State(t *testing.T) {
 			d.checkKeys(t, &planv1.SortKey{Type: typeOf(kind), Descending: d.oneIn(2), NullsFirst: d.oneIn(2)})
 		}
 	}
+	for kind := boolean; kind <= enum; kind++ {
+		d.checkKeys(t, &planv1.SortKey{Type: value.ArrayOf(typeOf(kind)), Descending: d.oneIn(2), NullsFirst: d.oneIn(2)})
+	}
+	d.checkPowers(t)
 	d.checkVarianceLimits(t)
 	for range max(*expressions/50, 1) {
 		for _, o := range expr.Overloads() {
@@ -44,17 +48,17 @@ func (d *database) checkKeys(t *testing.T, k *planv1.SortKey) {
 		literal, v := d.literal(t, k.Type)
 		sortKey, err := value.AppendSortKey(nil, k, v)
 		require.NoError(t, err)
-		literals[i], keys[i], sortKeys[i] = literal, string(value.AppendKey(nil, k.Type, v)), string(sortKey)
+		literals[i], keys[i], sortKeys[i] = fmt.Sprintf("(%s, %d)", literal, i), string(value.AppendKey(nil, k.Type, v)), string(sortKey)
 		d.checkRoundTrips(t, k.Type, v)
 	}
 	order := map[bool]string{true: "DESC"}[k.Descending] + map[bool]string{true: " NULLS FIRST", false: " NULLS LAST"}[k.NullsFirst]
-	ranks := d.ask(t, fmt.Sprintf("SELECT 1000 + rank() OVER (ORDER BY v %s) FROM unnest(ARRAY[%s]) WITH ORDINALITY u(v, i) ORDER BY i",
+	ranks := d.ask(t, fmt.Sprintf("SELECT 1000 + rank() OVER (ORDER BY v %s) FROM (VALUES %s) u(v, i) ORDER BY i",
 		order, strings.Join(literals[:], ", ")))[0].rows
 	for i := range count {
 		for j := range count {
 			want := strings.Compare(ranks[i], ranks[j])
 			if strings.HasPrefix(keys[i], keys[j]) != (want == 0) || strings.HasPrefix(sortKeys[i], sortKeys[j]) != (want == 0) ||
-				k.Type.Kind != jsonb && strings.Compare(sortKeys[i], sortKeys[j]) != want {
+				!value.Has(k.Type, jsonb) && strings.Compare(sortKeys[i], sortKeys[j]) != want {
 				t.Fatalf("differs from PostgreSQL: the keys of %s and %s must compare as %d in the order %s", literals[i], literals[j], want, order)
 			}
 		}
@@ -72,6 +76,9 @@ func (d *database) checkRoundTrips(t *testing.T, of *planv1.Type, v value.Value)
 	raw := value.AppendJSON(nil, d.session, of, v)
 	parsed, err := value.ParseJSON(d.session, of, raw)
 	valid := json.Valid(raw)
+	if of.Element != nil && err == nil && (of.Element.Kind == jsonb || bytes.Equal(raw, value.AppendJSON(nil, d.session, of, parsed))) {
+		parsed = v // JSON has no lower bounds, and does not tell a dimension from a document
+	}
 	clear(raw)
 	if !valid || parsed != v && printed != "null" {
 		t.Errorf("%s changes as JSON: %v", printed, err)

@@ -2,6 +2,7 @@ package logical
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -143,7 +144,7 @@ func False() *planv1.Expr { return expr.Constant(value.Bool(false), True().Type)
 // maxDepth limits the depth of an expression after inlining.
 const maxDepth = 500
 
-// Size returns the number of parts that expressions have when they are written out. A long constant or enum type counts as several parts.
+// Size returns the number of parts that expressions have when they are written out. A long constant or type counts as several parts.
 // Size stops counting above the limit, and also returns more than the limit if an expression is too deep.
 func Size(limit int, all ...*planv1.Expr) int { return size(limit, 0, all) }
 
@@ -152,8 +153,17 @@ func size(limit, depth int, all []*planv1.Expr) (total int) {
 		if total > limit || depth > maxDepth {
 			return max(total, limit+1)
 		}
-		total += 1 + len(e.GetConstant())/32 + len(e.GetType().GetLabels())/4
+		total += 1 + len(e.GetConstant())/32 + typeSize(e.GetType())
 		total += size(limit-total, depth+1, Arguments(e))
+	}
+	return total
+}
+
+func typeSize(t *planv1.Type) int {
+	t = cmp.Or(t.GetElement(), t)
+	total := len(t.GetLabels()) / 4
+	for _, f := range t.GetFields() {
+		total += 1 + typeSize(f.Type)
 	}
 	return total
 }

@@ -104,7 +104,7 @@ func usesOnly(e *planv1.Expr, from, to int) bool {
 func nonNull(conditions []*planv1.Expr) (columns []int) {
 	for _, e := range conditions {
 		operands := []*planv1.Expr{e}
-		if slices.Contains([]string{"=", "<>", "<", "<=", ">", ">=", "is not null", "in", "~~", "!~~"}, expr.Name(e)) { // the list of "in" has only constants
+		if expr.FiltersNulls(e) {
 			operands = logical.Arguments(e)
 		}
 		for _, operand := range terms("*", operands...) { // a product is null if a factor is
@@ -126,6 +126,9 @@ func uncast(e *planv1.Expr) *planv1.Expr {
 
 // sameEquality reports whether values that differ as type a also differ as type b.
 func sameEquality(a, b *planv1.Type) bool {
+	if a.Element != nil && b.Element != nil {
+		a, b = a.Element, b.Element
+	}
 	isText := func(t *planv1.Type) bool {
 		return t.Kind == planv1.Kind_KIND_TEXT || t.Kind == planv1.Kind_KIND_VARCHAR
 	}
@@ -134,15 +137,4 @@ func sameEquality(a, b *planv1.Type) bool {
 
 func isInteger(t *planv1.Type) bool {
 	return t.Kind == planv1.Kind_KIND_INT2 || t.Kind == planv1.Kind_KIND_INT4 || t.Kind == planv1.Kind_KIND_INT8
-}
-
-// hasOneForm reports whether equal values of a type are identical. For example, the numbers 1.0 and 1.00 are not.
-func hasOneForm(t *planv1.Type) bool {
-	switch t.Kind {
-	case planv1.Kind_KIND_NUMERIC, planv1.Kind_KIND_CHAR:
-		return t.Modifier != nil
-	case planv1.Kind_KIND_FLOAT4, planv1.Kind_KIND_FLOAT8, planv1.Kind_KIND_INTERVAL, planv1.Kind_KIND_JSONB:
-		return false
-	}
-	return true
 }

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -85,21 +86,17 @@ func (c *correlation) domainValues() []*planv1.Expr {
 	}
 	all := slices.Clone(c.Arguments)
 	for _, e := range c.Arguments {
-		if !hasOneForm(e.Type) || !hasEquality(e.Type) {
+		if !value.HasOneForm(e.Type) || !value.HasEquality(e.Type) {
 			all = append(all, logical.Apply("spelling", e))
 		}
 	}
 	return all
 }
 
-func hasEquality(t *planv1.Type) bool {
-	return t.Kind != planv1.Kind_KIND_OTHER && !t.Collation.GetNondeterministic()
-}
-
 // identical returns the conditions under which two rows of a domain are the same.
 func identical(left, right []*planv1.Expr) (conditions []*planv1.Expr) {
 	for i, e := range left {
-		if hasEquality(e.Type) {
+		if value.HasEquality(e.Type) {
 			conditions = append(conditions, withArguments(logical.Apply("is not distinct from", right[i], right[i]), e, right[i]))
 		}
 	}

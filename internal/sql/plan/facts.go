@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -239,7 +240,7 @@ func equatedColumns(n *logical.Node) (equated columnSet, partners []int) {
 func (f *facts) ofAggregate(n *logical.Node, op logical.Aggregate, in *facts) {
 	copy(f.columns, in.columns[:op.Keys])
 	for i, c := range op.Calls {
-		f.columns[op.Keys+i].notNull = expr.AggregateName(c) == "count" || op.Keys > 0 && in.isNotNull(int(c.GetColumn())) && expr.AlwaysHasResult(c)
+		f.columns[op.Keys+i].notNull = expr.Counts(c) || op.Keys > 0 && in.isNotNull(int(c.GetColumn())) && expr.AlwaysHasResult(c)
 	}
 	for _, key := range in.keys {
 		if _, others := key.cut(op.Keys); len(others) == 0 {
@@ -249,7 +250,7 @@ func (f *facts) ofAggregate(n *logical.Node, op logical.Aggregate, in *facts) {
 	f.addKey(slices.DeleteFunc(logical.Range(op.Keys-op.Dependent), func(i int) bool {
 		return logical.Is[logical.Project](n.Inputs[0]) && logical.Equal(n.Inputs[0].Exprs[i], logical.True()) // as for EXISTS
 	}))
-	f.appends = f.appends && len(op.Calls) == 0 && every(n.Types, hasOneForm)
+	f.appends = f.appends && len(op.Calls) == 0 && every(n.Types, value.HasOneForm)
 }
 
 func (f *facts) ofTop(n *logical.Node, top logical.Top, in *facts) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -75,7 +76,7 @@ func keepsGroups(e *planv1.Expr, n *logical.Node, keys []int) bool {
 	if logical.HasSubquery(e) { // its join should store the groups, and not their rows
 		return false
 	}
-	return every(logical.Used(e), func(i int) bool { return slices.Contains(keys, i) && hasOneForm(n.Types[i]) })
+	return every(logical.Used(e), func(i int) bool { return slices.Contains(keys, i) && value.HasOneForm(n.Types[i]) })
 }
 
 // limitRank turns conditions on a rank into the limit of its top, and returns the conditions that remain.

@@ -16,7 +16,7 @@ var formatTypes = map[planv1.Kind]string{
 	planv1.Kind_KIND_BOOL: "BOOLEAN", planv1.Kind_KIND_INT2: "SMALLINT", planv1.Kind_KIND_INT4: "INT", planv1.Kind_KIND_INT8: "BIGINT",
 	planv1.Kind_KIND_FLOAT4: "FLOAT", planv1.Kind_KIND_FLOAT8: "DOUBLE", planv1.Kind_KIND_NUMERIC: "DECIMAL", planv1.Kind_KIND_BYTEA: "BYTES",
 	planv1.Kind_KIND_UUID: "UUID", planv1.Kind_KIND_DATE: "DATE", planv1.Kind_KIND_TIME: "TIME", planv1.Kind_KIND_TIMESTAMP: "TIMESTAMP",
-	planv1.Kind_KIND_TIMESTAMPTZ: "TIMESTAMP_LTZ", planv1.Kind_KIND_JSONB: "JSON",
+	planv1.Kind_KIND_TIMESTAMPTZ: "TIMESTAMP_LTZ", planv1.Kind_KIND_JSONB: "JSON", planv1.Kind_KIND_JSON: "JSON", planv1.Kind_KIND_ARRAY: "JSON",
 }
 
 // maxFormatDigits is the highest precision that a format's DECIMAL can declare.
@@ -34,6 +34,9 @@ func declareSourceColumns(c *planv1.Connector, all, used []*planv1.Column) {
 	for _, column := range used {
 		name := column.Name
 		t := formatType(column, false)
+		if column.Type.Kind == planv1.Kind_KIND_ARRAY && c.Properties["format"] == "csv" { // the field may have PostgreSQL's text
+			t = strings.Replace(t, "JSON", "STRING", 1)
+		}
 		if len(column.Field) > 0 {
 			name = column.Field[0]
 		}

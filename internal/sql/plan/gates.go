@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -107,7 +108,7 @@ func fitsIndex(key columnSet, columns []*planv1.Column, f *facts) bool {
 	}
 	size := 0
 	for _, c := range pick(columns, key) {
-		if c.Type.Kind == planv1.Kind_KIND_OTHER || c.Type.Collation.GetNondeterministic() {
+		if !value.HasEquality(c.Type) || value.IsContainer(c.Type) {
 			return false
 		}
 		size += maxBytes(c.Type)
@@ -130,9 +131,10 @@ func maxBytes(t *planv1.Type) int {
 		if t.Modifier != nil {
 			return fixed + (declared>>16)/2
 		}
-	case planv1.Kind_KIND_TEXT, planv1.Kind_KIND_BYTEA, planv1.Kind_KIND_JSONB, planv1.Kind_KIND_OTHER:
 	default:
-		return fixed
+		if !value.IsLong(t) {
+			return fixed
+		}
 	}
 	return maxIndexBytes + 1
 }

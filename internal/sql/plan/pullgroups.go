@@ -120,7 +120,7 @@ func (c *correlation) aggregate(op logical.Aggregate, p pulled) pulled {
 	p.values = p.node.Columns()[len(keys):]
 	p.hasDefault = op.Keys == 0 && p.isCorrelated()
 	for i, call := range op.Calls {
-		if p.hasDefault && expr.AggregateName(call) == "count" {
+		if p.hasDefault && expr.Counts(call) {
 			p.values[i] = logical.Apply("coalesce", p.values[i], expr.Constant(value.Int(0), call.Type))
 		}
 	}

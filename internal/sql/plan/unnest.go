@@ -138,7 +138,7 @@ func isRisky(e *planv1.Expr) bool {
 	if anyRisky(logical.Arguments(e)) {
 		return true
 	}
-	if e.Type.Kind == planv1.Kind_KIND_NUMERIC && slices.Contains([]string{"+", "-", "*"}, expr.Name(e)) {
+	if expr.OnlyOverflows(e) {
 		return false
 	}
 	return expr.MayFail(withArguments(e, logical.Map(logical.Arguments(e), func(a *planv1.Expr) *planv1.Expr {

@@ -154,7 +154,7 @@ func (gs *groups) add(g *group, row value.Row, weight int64) {
 // check returns an error if the row has a label of an enum that min or max cannot order.
 func (gs *groups) check(row value.Row) (err error) {
 	for _, c := range gs.calls {
-		if c.order != nil && c.GetArgumentType().GetKind() == planv1.Kind_KIND_ENUM && err == nil {
+		if c.order != nil && value.Has(c.GetArgumentType(), planv1.Kind_KIND_ENUM) && err == nil {
 			gs.scratch, err = value.AppendSortKey(gs.scratch[:0], c.order[0], row[c.GetColumn()])
 		}
 	}

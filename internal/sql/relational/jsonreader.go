@@ -161,7 +161,7 @@ func (r *jsonReader) column(i int) (v value.Value, err error) {
 			v, err = r.chain.host.Metadata().column(column)
 		}
 	case r.readUsual(column, field, &v):
-	case r.envelope != nil && column.GetType().GetKind() == planv1.Kind_KIND_JSONB && field.IsText():
+	case r.envelope != nil && value.IsDocument(column.GetType()) && field.IsText():
 		v, err = r.quotedDocument(column, field)
 	default:
 		v, err = value.ParseJSON(r.chain.session, column.GetType(), field)

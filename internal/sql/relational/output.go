@@ -139,7 +139,12 @@ func (o *output) writeJSON(op tuple.Op, row value.Row) error {
 
 func (o *output) appendField(dst []byte, i int, row value.Row) []byte {
 	dst = append(dst, o.labels[i]...)
-	dst = value.AppendJSON(dst, o.node.chain.session, o.gate.GetResults()[0].GetColumns()[i].GetType(), row[i])
+	if column := o.gate.GetResults()[0].GetColumns()[i]; column.AsText && !row[i].IsNull() {
+		o.text = value.AppendText(o.text[:0], &value.Session{Zone: value.UTC}, column.Type, row[i])
+		dst = value.AppendQuoted(dst, string(o.text))
+	} else {
+		dst = value.AppendJSON(dst, o.node.chain.session, column.GetType(), row[i])
+	}
 	return append(dst, ',')
 }
 

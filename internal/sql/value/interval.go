@@ -93,7 +93,8 @@ func intervalTypeName(modifier int32) string {
 	return name
 }
 
-func fitInterval(i Interval, modifier int32) (Value, error) {
+func fitInterval(t *planv1.Type, v Value, _ bool) (Value, error) {
+	i, modifier := v.Interval(), *t.Modifier
 	if i.Infinite() != 0 {
 		return i.pack(), nil
 	}

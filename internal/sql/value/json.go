@@ -15,46 +15,64 @@ import (
 // ParseJSON reads one JSON value of a connector's row. Empty input is NULL. The result does not refer to `raw`.
 func ParseJSON(s *Session, t *planv1.Type, raw []byte) (Value, error) {
 	text := trim(unsafe.String(unsafe.SliceData(raw), len(raw)))
-	switch {
-	case text == "" || text == "null":
+	if text == "" || text == "null" {
 		return Value{}, nil
-	case t.Kind == planv1.Kind_KIND_JSONB:
-		return parseJSONB(text)
 	}
-	quoted := text[0] == '"'
-	if quoted {
-		var err error
-		if text, err = unquote(text); err != nil {
+	return behaviourOf(t.Kind).fromJSON(s, t, text)
+}
+
+// contentOf returns the content of a string of JSON. Any other JSON is returned as it is.
+func contentOf(raw string) (string, error) {
+	if raw[0] == '"' {
+		return unquote(raw)
+	}
+	return raw, nil
+}
+
+// unquoting returns a parser that takes its text with or without quotes.
+func unquoting(parse parser) parser {
+	return func(s *Session, t *planv1.Type, raw string) (Value, error) {
+		text, err := contentOf(raw)
+		if err != nil {
 			return Value{}, err
 		}
+		return parse(s, t, text)
 	}
-	switch t.Kind {
-	case planv1.Kind_KIND_INT2, planv1.Kind_KIND_INT4, planv1.Kind_KIND_INT8:
-		return parseWholeNumber(t.Kind, text)
-	case planv1.Kind_KIND_BYTEA:
-		decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
-		if err != nil || !quoted {
-			return Value{}, Errorf(CodeSyntax, "a bytea must be a string in base64, got %s", Quote(text))
-		}
-		return Text(string(decoded)), nil
-	case planv1.Kind_KIND_DATE, planv1.Kind_KIND_TIME, planv1.Kind_KIND_TIMESTAMP, planv1.Kind_KIND_TIMESTAMPTZ:
-		if !quoted {
-			return Value{}, Errorf(CodeDatetimeFormat, "a %s must be a string, got %s; read a number as bigint, and convert it with to_timestamp", KindName(t.Kind), Quote(text))
-		}
-	case planv1.Kind_KIND_TEXT, planv1.Kind_KIND_VARCHAR, planv1.Kind_KIND_CHAR, planv1.Kind_KIND_ENUM, planv1.Kind_KIND_OTHER, planv1.Kind_KIND_UNSPECIFIED:
-		text = strings.Clone(text)
+}
+
+func parseCopy(s *Session, t *planv1.Type, text string) (Value, error) {
+	return Parse(s, t, strings.Clone(text))
+}
+
+var textFromJSON = unquoting(parseCopy)
+
+func bytesFromJSON(_ *Session, _ *planv1.Type, raw string) (Value, error) {
+	text, err := contentOf(raw)
+	if err != nil {
+		return Value{}, err
 	}
-	return Parse(s, t, text)
+	decoded, err := base64.RawStdEncoding.DecodeString(strings.TrimRight(text, "="))
+	if err != nil || raw[0] != '"' {
+		return Value{}, Errorf(CodeSyntax, "a bytea must be a string in base64, got %s", Quote(text))
+	}
+	return Text(string(decoded)), nil
+}
+
+func timeFromJSON(s *Session, t *planv1.Type, raw string) (Value, error) {
+	if raw[0] != '"' {
+		return Value{}, Errorf(CodeDatetimeFormat, "a %s must be a string, got %s; read a number as bigint, and convert it with to_timestamp", KindName(t.Kind), Quote(raw))
+	}
+	return unquoting(Parse)(s, t, raw)
 }
 
 // parseWholeNumber also reads 1.0 and 1e3, which JSON does not tell from integers.
-func parseWholeNumber(kind planv1.Kind, text string) (Value, error) {
-	v, err := parseInt(kind, text)
+func parseWholeNumber(_ *Session, t *planv1.Type, text string) (Value, error) {
+	v, err := parseInt(t.Kind, text)
 	if err == nil {
 		return v, nil
 	}
 	if number, failure := ParseNumeric(text); failure == nil {
-		if n, ok := number.Rounded(); ok && FitsInt(kind, n) && CompareNumerics(number, Numeric(n, 0)) == 0 {
+		if n, ok := number.Rounded(); ok && FitsInt(t.Kind, n) && CompareNumerics(number, Numeric(n, 0)) == 0 {
 			return Int(n), nil
 		}
 	}
@@ -66,28 +84,39 @@ func AppendJSON(dst []byte, s *Session, t *planv1.Type, v Value) []byte {
 	if v.IsNull() {
 		return append(dst, "null"...)
 	}
-	switch t.Kind {
-	case planv1.Kind_KIND_BOOL:
-		return strconv.AppendBool(dst, v.Bool())
-	case planv1.Kind_KIND_INT2, planv1.Kind_KIND_INT4, planv1.Kind_KIND_INT8, planv1.Kind_KIND_JSONB:
-		return AppendText(dst, s, t, v)
-	case planv1.Kind_KIND_FLOAT4, planv1.Kind_KIND_FLOAT8:
-		if math.Abs(v.Float()) <= math.MaxFloat64 {
-			return AppendText(dst, s, t, v)
-		}
-		dst = AppendText(append(dst, '"'), s, t, v)
-	case planv1.Kind_KIND_NUMERIC, planv1.Kind_KIND_UUID, planv1.Kind_KIND_DATE, planv1.Kind_KIND_TIME:
-		dst = AppendText(append(dst, '"'), s, t, v)
-	case planv1.Kind_KIND_TIMESTAMP, planv1.Kind_KIND_TIMESTAMPTZ:
-		dst = appendMoment(append(dst, '"'), t.Kind, v.n, UTC, 'T')
-	case planv1.Kind_KIND_INTERVAL:
-		dst = appendISOInterval(append(dst, '"'), v.Interval())
-	case planv1.Kind_KIND_BYTEA:
-		dst = appendMarkedBytes(append(dst, '"'), v.s)
-	default:
-		return AppendQuoted(dst, v.s)
+	return behaviourOf(t.Kind).toJSON(dst, s, t, v)
+}
+
+// inQuotes appends a value whose text needs no escapes.
+func inQuotes(dst []byte, s *Session, t *planv1.Type, v Value) []byte {
+	return append(AppendText(append(dst, '"'), s, t, v), '"')
+}
+
+func textToJSON(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return AppendQuoted(dst, v.s)
+}
+
+func boolToJSON(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return strconv.AppendBool(dst, v.Bool())
+}
+
+func timestampToJSON(dst []byte, _ *Session, t *planv1.Type, v Value) []byte {
+	return append(appendMoment(append(dst, '"'), t.Kind, v.n, UTC, 'T'), '"')
+}
+
+func intervalToJSON(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return append(appendISOInterval(append(dst, '"'), v.Interval()), '"')
+}
+
+func bytesToJSON(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return append(appendMarkedBytes(append(dst, '"'), v.s), '"')
+}
+
+func floatToJSON(dst []byte, s *Session, t *planv1.Type, v Value) []byte {
+	if math.Abs(v.Float()) <= math.MaxFloat64 {
+		return printFloat(dst, s, t, v)
 	}
-	return append(dst, '"')
+	return inQuotes(dst, s, t, v)
 }
 
 // appendMarkedBytes appends base64 with an escaped first character, by which sinks tell bytes from text.

@@ -40,6 +40,10 @@ func AppendKey(dst []byte, t *planv1.Type, v Value) []byte {
 			return appendTextKey(dst, Unpadded(v.s))
 		case planv1.Kind_KIND_JSONB:
 			return appendTextKey(dst, JSONB(v.s).Normalized())
+		case planv1.Kind_KIND_ARRAY:
+			return appendArrayKey(dst, t, v)
+		case planv1.Kind_KIND_RECORD:
+			return appendRecordKey(dst, t, v)
 		}
 		return appendTextKey(dst, v.s)
 	}
@@ -54,12 +58,11 @@ func AppendSortKey(dst []byte, k *planv1.SortKey, v Value) ([]byte, error) {
 		return append(dst, keyNullFirst), nil
 	case v.IsNull():
 		return append(dst, keyNullLast), nil
-	case k.Type.GetKind() == planv1.Kind_KIND_ENUM:
-		index, err := LabelIndex(k.Type, v)
-		if err != nil {
+	case v.form == formText && Has(k.Type, planv1.Kind_KIND_ENUM):
+		var err error
+		if v, err = withLabelIndexes(k.Type, v); err != nil {
 			return dst, err
 		}
-		v = Int(int64(index))
 	}
 	start := len(dst)
 	dst = AppendKey(dst, k.Type, v)
@@ -76,6 +79,59 @@ func LabelIndex(t *planv1.Type, v Value) (int, error) {
 		return 0, Errorf(CodeSyntax, "invalid input value for enum %s: %s; if the label is newer than the job, use --rebuild", t.Name, Quote(v.s))
 	}
 	return index, nil
+}
+
+// withLabelIndexes replaces each label of an enum in a value with its place.
+func withLabelIndexes(t *planv1.Type, v Value) (_ Value, err error) {
+	switch {
+	case v.IsNull():
+	case t.Kind == planv1.Kind_KIND_ENUM:
+		index, err := LabelIndex(t, v)
+		return Int(int64(index)), err
+	case t.Kind == planv1.Kind_KIND_ARRAY:
+		return MapArray(t, v, func(element Value) (Value, error) { return withLabelIndexes(t.Element, element) })
+	case t.Kind == planv1.Kind_KIND_RECORD:
+		fields := v.Fields()
+		for i := 0; i < len(fields) && err == nil; i++ {
+			fields[i], err = withLabelIndexes(t.Fields[i].Type, fields[i])
+		}
+		v = Text(string(AppendRow(nil, fields)))
+	}
+	return v, err
+}
+
+// appendMemberKey appends the key of an element or a field. There NULL is the greatest value.
+func appendMemberKey(dst []byte, t *planv1.Type, v Value) []byte {
+	if v.IsNull() {
+		return append(dst, keyNullLast)
+	}
+	return AppendKey(dst, t, v)
+}
+
+// appendArrayKey appends the elements, a zero byte, the number of dimensions, their lengths, and their lower bounds.
+func appendArrayKey(dst []byte, t *planv1.Type, v Value) []byte {
+	dst = append(dst, keyMiddle)
+	for d := v.elements(); d.rest != ""; {
+		dst = appendMemberKey(dst, t.Element, d.next())
+	}
+	dimensions := v.Dimensions()
+	dst = append(dst, 0, byte(len(dimensions)))
+	for _, d := range dimensions {
+		dst = appendIntKey(dst, d.Length)
+	}
+	for _, d := range dimensions {
+		dst = appendIntKey(dst, d.Lower)
+	}
+	return dst
+}
+
+func appendRecordKey(dst []byte, t *planv1.Type, v Value) []byte {
+	dst = append(dst, keyMiddle)
+	d := rowDecoder{rest: v.s}
+	for _, f := range t.Fields {
+		dst = appendMemberKey(dst, f.Type, d.next())
+	}
+	return dst
 }
 
 func invert(key []byte) {

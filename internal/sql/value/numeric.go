@@ -203,8 +203,8 @@ func numericOfDigits(sign int64, digits string, scale int) (Value, error) {
 	return LargeNumeric(&z, scale)
 }
 
-func fitNumeric(v Value, modifier int32) (Value, error) {
-	precision, scale := PrecisionAndScale(modifier)
+func fitNumeric(t *planv1.Type, v Value, _ bool) (Value, error) {
+	precision, scale := PrecisionAndScale(*t.Modifier)
 	v, err := Round(v, scale)
 	if err != nil || v.IsNaN() || v.form == formSmall && abs(v.n) < powersOfTen[min(max(precision, 0), 18)] {
 		return v, err

@@ -3,6 +3,7 @@ package value
 import (
 	"encoding/binary"
 	"errors"
+	"math"
 )
 
 // A stored value begins with a byte that is either its form, or one of these plus a small integer or the length of a short text.
@@ -48,8 +49,14 @@ func appendCounted(dst []byte, text string) []byte {
 
 // DecodeRow appends all values that AppendRow has encoded. They may refer to `encoded`.
 func DecodeRow(dst Row, encoded string) (Row, error) {
+	dst, _, err := decodeUpTo(dst, encoded, math.MaxInt)
+	return dst, err
+}
+
+// decodeUpTo appends values until dst has a given length.
+func decodeUpTo(dst Row, encoded string, length int) (_ Row, rest string, _ error) {
 	d := rowDecoder{rest: encoded}
-	for d.rest != "" {
+	for d.rest != "" && len(dst) < length {
 		head := d.rest[0]
 		d.rest = d.rest[1:]
 		v := Value{form: form(head)}
@@ -72,16 +79,23 @@ func DecodeRow(dst Row, encoded string) (Row, error) {
 			d.damaged = true
 		}
 		if d.damaged || uint32(v.aux) > MaxScale && v.form != formInterval {
-			return dst, errDamagedRow
+			return dst, "", errDamagedRow
 		}
 		dst = append(dst, v)
 	}
-	return dst, nil
+	return dst, d.rest, nil
 }
 
 type rowDecoder struct {
 	rest    string
 	damaged bool
+}
+
+// next returns the next value, or NULL at the end.
+func (d *rowDecoder) next() Value {
+	var one [1]Value
+	_, d.rest, _ = decodeUpTo(one[:0], d.rest, 1) // a damaged value is the end
+	return one[0]
 }
 
 func (d *rowDecoder) take(length int64) string {

@@ -13,46 +13,37 @@ import (
 
 // Parse is the input function of a type, and applies the type's modifier. The value may refer to `text`.
 func Parse(s *Session, t *planv1.Type, text string) (Value, error) {
-	v, err := parse(s, t, text)
+	v, err := behaviourOf(t.Kind).parse(s, t, text)
 	if err != nil || t.Modifier == nil {
 		return v, err
 	}
 	return Fit(t, v, false)
 }
 
-func parse(s *Session, t *planv1.Type, text string) (Value, error) {
-	switch t.Kind {
-	case planv1.Kind_KIND_BOOL:
-		return parseBool(text)
-	case planv1.Kind_KIND_INT2, planv1.Kind_KIND_INT4, planv1.Kind_KIND_INT8:
-		v, err := parseInt(t.Kind, text)
-		if err != nil && s.Version >= 16 {
-			return parseInt(t.Kind, PlainNumber(text))
-		}
-		return v, err
-	case planv1.Kind_KIND_FLOAT4, planv1.Kind_KIND_FLOAT8:
-		return ParseFloat(t.Kind, text)
-	case planv1.Kind_KIND_NUMERIC:
-		v, err := ParseNumeric(text)
-		if err != nil && s.Version >= 16 {
-			return ParseNumeric(PlainNumber(text))
-		}
-		if err != nil {
-			return ParseNumeric(spacedExponent.ReplaceAllString(text, "e"))
-		}
-		return v, err
-	case planv1.Kind_KIND_BYTEA:
-		return parseBytes(text)
-	case planv1.Kind_KIND_UUID:
-		return parseUUID(text)
-	case planv1.Kind_KIND_DATE, planv1.Kind_KIND_TIME, planv1.Kind_KIND_TIMESTAMP, planv1.Kind_KIND_TIMESTAMPTZ:
-		return parseMoment(s, t.Kind, text)
-	case planv1.Kind_KIND_INTERVAL:
-		return parseInterval(s, t, text)
-	case planv1.Kind_KIND_JSONB:
-		return parseJSONB(text)
+func parseInteger(s *Session, t *planv1.Type, text string) (Value, error) {
+	v, err := parseInt(t.Kind, text)
+	if err != nil && s.Version >= 16 {
+		return parseInt(t.Kind, PlainNumber(text))
 	}
-	return ParseText(text)
+	return v, err
+}
+
+func parseDecimal(s *Session, _ *planv1.Type, text string) (Value, error) {
+	switch v, err := ParseNumeric(text); {
+	case err == nil:
+		return v, nil
+	case s.Version >= 16:
+		return ParseNumeric(PlainNumber(text))
+	}
+	return ParseNumeric(spacedExponent.ReplaceAllString(text, "e"))
+}
+
+func parseReal(_ *Session, t *planv1.Type, text string) (Value, error) {
+	return ParseFloat(t.Kind, text)
+}
+
+func parseTime(s *Session, t *planv1.Type, text string) (Value, error) {
+	return parseMoment(s, t.Kind, text)
 }
 
 // ParseText returns a text, or an error if PostgreSQL could not store it.
@@ -67,27 +58,41 @@ var errEncoding = Errorf(CodeEncoding, "a text must be valid UTF-8 without a zer
 
 // AppendText is the output function of a type, with the date style ISO and the interval style postgres. The value is not NULL.
 func AppendText(dst []byte, s *Session, t *planv1.Type, v Value) []byte {
-	switch t.Kind {
-	case planv1.Kind_KIND_BOOL:
-		return append(dst, "ft"[v.n&1])
-	case planv1.Kind_KIND_INT2, planv1.Kind_KIND_INT4, planv1.Kind_KIND_INT8:
-		return strconv.AppendInt(dst, v.n, 10)
-	case planv1.Kind_KIND_FLOAT4, planv1.Kind_KIND_FLOAT8:
-		return appendFloat(dst, t.Kind, v.Float())
-	case planv1.Kind_KIND_NUMERIC:
-		return appendNumeric(dst, v)
-	case planv1.Kind_KIND_BYTEA:
-		return hex.AppendEncode(append(dst, `\x`...), []byte(v.s))
-	case planv1.Kind_KIND_UUID:
-		return appendUUID(dst, v.s)
-	case planv1.Kind_KIND_TIME:
-		return appendClock(dst, v.n)
-	case planv1.Kind_KIND_DATE, planv1.Kind_KIND_TIMESTAMP, planv1.Kind_KIND_TIMESTAMPTZ:
-		return appendMoment(dst, t.Kind, v.n, s.Zone, ' ')
-	case planv1.Kind_KIND_INTERVAL:
-		return appendInterval(dst, v.Interval())
-	}
-	return append(dst, v.s...)
+	return behaviourOf(t.Kind).print(dst, s, t, v)
+}
+
+func printText(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte { return append(dst, v.s...) }
+
+func printBool(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return append(dst, "ft"[v.n&1])
+}
+
+func printInteger(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return strconv.AppendInt(dst, v.n, 10)
+}
+
+func printFloat(dst []byte, _ *Session, t *planv1.Type, v Value) []byte {
+	return appendFloat(dst, t.Kind, v.Float())
+}
+
+func printNumeric(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return appendNumeric(dst, v)
+}
+
+func printBytes(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return hex.AppendEncode(append(dst, `\x`...), []byte(v.s))
+}
+
+func printUUID(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte { return appendUUID(dst, v.s) }
+
+func printClock(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte { return appendClock(dst, v.n) }
+
+func printMoment(dst []byte, s *Session, t *planv1.Type, v Value) []byte {
+	return appendMoment(dst, t.Kind, v.n, s.Zone, ' ')
+}
+
+func printInterval(dst []byte, _ *Session, _ *planv1.Type, v Value) []byte {
+	return appendInterval(dst, v.Interval())
 }
 
 func parseBool(text string) (Value, error) {

@@ -3,60 +3,48 @@ package value
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-var kinds = [...]struct {
-	name string
-	oid  uint32
-}{
-	planv1.Kind_KIND_UNSPECIFIED: {"unknown", 705},
-	planv1.Kind_KIND_BOOL:        {"boolean", 16},
-	planv1.Kind_KIND_INT2:        {"smallint", 21},
-	planv1.Kind_KIND_INT4:        {"integer", 23},
-	planv1.Kind_KIND_INT8:        {"bigint", 20},
-	planv1.Kind_KIND_FLOAT4:      {"real", 700},
-	planv1.Kind_KIND_FLOAT8:      {"double precision", 701},
-	planv1.Kind_KIND_NUMERIC:     {"numeric", 1700},
-	planv1.Kind_KIND_TEXT:        {"text", 25},
-	planv1.Kind_KIND_VARCHAR:     {"character varying", 1043},
-	planv1.Kind_KIND_CHAR:        {"character", 1042},
-	planv1.Kind_KIND_BYTEA:       {"bytea", 17},
-	planv1.Kind_KIND_UUID:        {"uuid", 2950},
-	planv1.Kind_KIND_DATE:        {"date", 1082},
-	planv1.Kind_KIND_TIME:        {"time without time zone", 1083},
-	planv1.Kind_KIND_TIMESTAMP:   {"timestamp without time zone", 1114},
-	planv1.Kind_KIND_TIMESTAMPTZ: {"timestamp with time zone", 1184},
-	planv1.Kind_KIND_INTERVAL:    {"interval", 1186},
-	planv1.Kind_KIND_JSONB:       {"jsonb", 3802},
-	planv1.Kind_KIND_ENUM:        {name: "enum"},
-}
-
 // TypeOf returns a new type without a modifier.
 func TypeOf(kind planv1.Kind) *planv1.Type { return &planv1.Type{Kind: kind} }
 
-// KindOfOID returns the kind of a built-in type, or OTHER.
-func KindOfOID(oid uint32) planv1.Kind {
-	for kind := planv1.Kind_KIND_BOOL; kind <= planv1.Kind_KIND_JSONB; kind++ {
-		if kinds[kind].oid == oid {
-			return kind
-		}
-	}
-	return planv1.Kind_KIND_OTHER
+// Variant returns a type with another modifier and collation.
+func Variant(t *planv1.Type, modifier *int32, collation *planv1.Collation) *planv1.Type {
+	return &planv1.Type{Kind: t.Kind, Name: t.Name, Labels: t.Labels, Element: t.Element, Fields: t.Fields, Modifier: modifier, Collation: collation}
 }
 
-// KindName returns the name that PostgreSQL's messages have for a kind.
-func KindName(kind planv1.Kind) string {
-	if kind < 0 || int(kind) >= len(kinds) {
-		return "other"
+// Scalars returns the types within an array or a row that are neither. For any other type it returns that type.
+func Scalars(t *planv1.Type) (all []*planv1.Type) {
+	t = ElementOf(t)
+	if t.GetKind() != planv1.Kind_KIND_RECORD {
+		return []*planv1.Type{t}
 	}
-	return kinds[kind].name
+	for _, f := range t.Fields {
+		all = append(all, Scalars(f.Type)...)
+	}
+	return all
+}
+
+// Has reports whether a type, or a type within it, has a kind.
+func Has(t *planv1.Type, kind planv1.Kind) bool {
+	return t.GetKind() == kind || t.GetElement() != nil && Has(t.Element, kind) ||
+		slices.ContainsFunc(t.GetFields(), func(f *planv1.Column) bool { return Has(f.Type, kind) })
+}
+
+// IsContainer reports whether a type is an array or a row.
+func IsContainer(t *planv1.Type) bool {
+	return t.GetKind() == planv1.Kind_KIND_ARRAY || t.GetKind() == planv1.Kind_KIND_RECORD
 }
 
 // TypeName returns the name of a type with its modifier, as format_type does.
 func TypeName(t *planv1.Type) string {
+	if t.GetElement() != nil {
+		return TypeName(ElementOf(t)) + "[]"
+	}
 	name := cmp.Or(t.GetName(), KindName(t.GetKind()))
 	if !hasModifier(t) {
 		if t.GetKind() == planv1.Kind_KIND_CHAR {
@@ -92,25 +80,21 @@ func PrecisionAndScale(modifier int32) (precision, scale int) {
 
 // Fit applies the modifier of a type to a value that is not NULL. An explicit cast cuts a text that is too long.
 func Fit(t *planv1.Type, v Value, explicit bool) (Value, error) {
-	if !hasModifier(t) {
-		return v, nil
-	}
-	switch t.Kind {
-	case planv1.Kind_KIND_VARCHAR, planv1.Kind_KIND_CHAR:
-		return fitText(t, v.s, explicit)
-	case planv1.Kind_KIND_NUMERIC:
-		return fitNumeric(v, *t.Modifier)
-	case planv1.Kind_KIND_TIME, planv1.Kind_KIND_TIMESTAMP, planv1.Kind_KIND_TIMESTAMPTZ:
-		if Finite(v.n) {
-			v.n = roundMicros(v.n, *t.Modifier)
-		}
-	case planv1.Kind_KIND_INTERVAL:
-		return fitInterval(v.Interval(), *t.Modifier)
+	if fit := behaviourOf(t.GetKind()).fit; fit != nil && hasModifier(t) {
+		return fit(t, v, explicit)
 	}
 	return v, nil
 }
 
-func fitText(t *planv1.Type, text string, explicit bool) (Value, error) {
+func fitTime(t *planv1.Type, v Value, _ bool) (Value, error) {
+	if Finite(v.n) {
+		v.n = roundMicros(v.n, *t.Modifier)
+	}
+	return v, nil
+}
+
+func fitText(t *planv1.Type, v Value, explicit bool) (Value, error) {
+	text := v.s
 	room := int(*t.Modifier - ModifierBias)
 	if t.Kind == planv1.Kind_KIND_VARCHAR && len(text) <= room {
 		return Text(text), nil

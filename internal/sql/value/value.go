@@ -4,7 +4,8 @@
 //
 //	Int       boolean, the integers, date (days since 2000), time (microseconds), timestamps (microseconds since 2000)
 //	Float     real, double precision
-//	Text      text, varchar, char (with its padding), bytea, uuid (16 bytes), enums (the label), jsonb and others (as printed)
+//	Text      text, varchar, char (with its padding), bytea, uuid (16 bytes), enums (the label), json, jsonb and others (as printed),
+//	          arrays and rows (encoded)
 //	Numeric   numeric
 //	Interval  interval
 package value

@@ -4,22 +4,14 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"regexp"
+	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
-
-// planOIDs has the built-in type of each kind that has one.
-var planOIDs = map[planv1.Kind]int{
-	planv1.Kind_KIND_BOOL: pgtype.BoolOID, planv1.Kind_KIND_INT2: pgtype.Int2OID, planv1.Kind_KIND_INT4: pgtype.Int4OID,
-	planv1.Kind_KIND_INT8: pgtype.Int8OID, planv1.Kind_KIND_FLOAT4: pgtype.Float4OID, planv1.Kind_KIND_FLOAT8: pgtype.Float8OID,
-	planv1.Kind_KIND_NUMERIC: pgtype.NumericOID, planv1.Kind_KIND_TEXT: pgtype.TextOID, planv1.Kind_KIND_VARCHAR: pgtype.VarcharOID,
-	planv1.Kind_KIND_CHAR: pgtype.BPCharOID, planv1.Kind_KIND_BYTEA: pgtype.ByteaOID, planv1.Kind_KIND_UUID: pgtype.UUIDOID,
-	planv1.Kind_KIND_DATE: pgtype.DateOID, planv1.Kind_KIND_TIME: pgtype.TimeOID, planv1.Kind_KIND_TIMESTAMP: pgtype.TimestampOID,
-	planv1.Kind_KIND_TIMESTAMPTZ: pgtype.TimestamptzOID, planv1.Kind_KIND_INTERVAL: pgtype.IntervalOID, planv1.Kind_KIND_JSONB: pgtype.JSONBOID,
-}
 
 // PlanTypeName is an SQL expression for the name of a type in plans. It needs the row of pg_type, and the columns `type` and `modifier`.
 const PlanTypeName = `CASE WHEN typnamespace <> 'pg_catalog'::regnamespace AND pg_type_is_visible(CASE typcategory WHEN 'A' THEN typelem ELSE type END)
@@ -33,7 +25,8 @@ const planColumnsQuery = `WITH RECURSIVE walk (number, type, modifier) AS (
 	SELECT number, typbasetype, greatest(modifier, typtypmod) FROM walk JOIN pg_type t ON t.oid = type WHERE typtype = 'd')
 SELECT json_build_object('name', attname, 'oid', type::int8, 'modifier', nullif(modifier, -1), 'enum', typtype = 'e',
 	'typename', ` + PlanTypeName + `,
-	'labels', (SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid = type),
+	'labels', (SELECT json_agg(enumlabel ORDER BY enumsortorder) FROM pg_enum WHERE enumtypid IN (type, typelem)),
+	'element', (SELECT json_build_object('oid', e.oid::int8, 'enum', e.typtype = 'e') FROM pg_type e WHERE e.oid = t.typelem AND e.typarray = t.oid),
 	'notnull', attnotnull AND NOT EXISTS (SELECT FROM pg_constraint WHERE conrelid = $1 AND contype = 'n' AND NOT convalidated AND attnum = ANY (conkey)),
 	'expression', (SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = $1 AND adnum = attnum AND attgenerated <> ''),
 	'collation', (SELECT json_build_object('name', collname, 'provider', collprovider, 'nondeterministic', NOT collisdeterministic,
@@ -46,6 +39,8 @@ type PlanColumn struct {
 	*planv1.Column
 	// Expression is set for a generated column.
 	Expression string
+	// PassedOn is the type as one of kind OTHER, which is how plans of release 0.4.0 have arrays and json.
+	PassedOn *planv1.Type
 }
 
 // columnRow is a row of planColumnsQuery.
@@ -56,17 +51,27 @@ type columnRow struct {
 	Enum, NotNull              bool
 	Labels                     []string
 	Collation                  *planv1.Collation
+	// Element is set for an array, and has only OID and Enum.
+	Element *columnRow
 }
 
 func (c columnRow) planType() *planv1.Type {
 	if c.Enum {
 		return &planv1.Type{Kind: planv1.Kind_KIND_ENUM, Name: c.TypeName, Labels: c.Labels}
 	}
-	for kind, oid := range planOIDs {
-		if oid == c.OID {
-			return &planv1.Type{Kind: kind, Modifier: c.Modifier, Collation: c.Collation}
+	if kind := value.KindOfOID(uint32(c.OID)); kind != planv1.Kind_KIND_OTHER {
+		return &planv1.Type{Kind: kind, Modifier: c.Modifier, Collation: c.Collation}
+	}
+	if c.Element != nil {
+		row := columnRow{OID: c.Element.OID, Enum: c.Element.Enum, TypeName: strings.TrimSuffix(c.TypeName, "[]"), Labels: c.Labels}
+		if element := row.planType(); element.Kind != planv1.Kind_KIND_OTHER {
+			return value.Variant(value.ArrayOf(element), c.Modifier, c.Collation)
 		}
 	}
+	return c.passedOn()
+}
+
+func (c columnRow) passedOn() *planv1.Type {
 	return &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: c.TypeName, Modifier: c.Modifier, Collation: c.Collation}
 }
 
@@ -74,6 +79,16 @@ func (c columnRow) planType() *planv1.Type {
 func PlanType(oid int, name string, isEnum bool) *planv1.Type {
 	return columnRow{OID: oid, TypeName: name, Enum: isEnum}.planType()
 }
+
+// ArrayType turns a type of kind OTHER into an array, if its name is that of an array of a built-in kind.
+func ArrayType(t *planv1.Type) *planv1.Type {
+	if array := value.BuiltinArray(modifierInName.ReplaceAllString(t.Name, "")); array != nil {
+		return value.Variant(array, t.Modifier, t.Collation)
+	}
+	return t
+}
+
+var modifierInName = regexp.MustCompile(`\([-\d,]+\)`)
 
 // PlanColumns returns the columns of the table or view with the given OID, in their order.
 func PlanColumns(ctx context.Context, pg *pgconn.PgConn, oid uint32) (all []PlanColumn, _ error) {
@@ -83,7 +98,7 @@ func PlanColumns(ctx context.Context, pg *pgconn.PgConn, oid uint32) (all []Plan
 		if err := json.Unmarshal(row[0], &c); err != nil {
 			return nil, err
 		}
-		all = append(all, PlanColumn{&planv1.Column{Name: c.Name, Type: c.planType(), NotNull: c.NotNull}, c.Expression})
+		all = append(all, PlanColumn{&planv1.Column{Name: c.Name, Type: c.planType(), NotNull: c.NotNull}, c.Expression, c.passedOn()})
 	}
 	return all, r.Err
 }

@@ -3,13 +3,14 @@ package postgres
 import (
 	"context"
 
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
 // enumLabels has every label that the enums of a job's results have had, with the OID of its value (rule K26).
 var enumLabels = ownTable{"holdfast_labels", "job text, type text, label text, value oid NOT NULL, PRIMARY KEY (job, type, label)", allPrivileges}
 
-func isEnum(c *planv1.Column) bool { return c.Type.Kind == planv1.Kind_KIND_ENUM }
+func isEnum(c *planv1.Column) bool { return value.Has(c.Type, planv1.Kind_KIND_ENUM) }
 
 // labelsQuery notes the present labels of the type $2, and returns each former label with its present one.
 const labelsQuery = `WITH present AS (SELECT enumlabel::text COLLATE "default" AS label, oid AS value FROM pg_enum WHERE enumtypid = to_regtype($2)),
@@ -23,10 +24,26 @@ func (t *target) renamedLabels(ctx context.Context, typ *planv1.Type) (map[strin
 	if err := enumLabels.ensure(ctx, t.db); err != nil {
 		return nil, err
 	}
-	r := t.db.query(ctx, labelsQuery, t.JobName, typ.Name)
+	r := t.db.query(ctx, labelsQuery, t.JobName, value.ElementOf(typ).Name)
 	renamed := map[string][]byte{}
 	for _, row := range r.Rows {
 		renamed[string(row[0])] = row[1]
 	}
 	return renamed, r.Err
+}
+
+// withPresentLabels returns the text of an enum, or of an array of enums, without former labels. It reports whether the text had one.
+func withPresentLabels(t *planv1.Type, text []byte, renamed map[string][]byte) (_ []byte, changed bool) {
+	if t.Element == nil || len(renamed) == 0 {
+		text, changed = renamed[string(text)]
+		return text, changed
+	}
+	array, _ := value.Parse(nil, t, string(text)) // the job has printed it
+	array, err := value.MapArray(t, array, func(label value.Value) (value.Value, error) {
+		if present, ok := renamed[label.Text()]; ok {
+			label, changed = value.Text(string(present)), true
+		}
+		return label, nil
+	})
+	return value.AppendText(nil, nil, t, array), changed && err == nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -98,8 +99,8 @@ func (r *result) describe(ctx context.Context, db *connection, c config) (t *tab
 
 // `holds` reports whether the column stores the values of a type unchanged, as far as built-in types are concerned.
 func (c column) holds(t *planv1.Type) bool {
-	oid, isBuiltIn := planOIDs[t.Kind]
-	return !isBuiltIn || c.oid == oid && !c.array && (c.modifier < 0 || c.modifier == modifierOf(t))
+	oid := int(value.OID(value.ElementOf(t).Kind))
+	return oid == 0 || c.oid == oid && c.array == (t.Element != nil) && (c.modifier < 0 || c.modifier == modifierOf(t))
 }
 
 // probeResults checks that a SQL job could commit, and changes nothing. `job` may be empty.

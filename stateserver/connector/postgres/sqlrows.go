@@ -67,7 +67,7 @@ func (w *resultWriter) add(fields []tuple.Field, deletes bool) (isRenamed bool, 
 		case f.Presence != tuple.Present:
 			row[w.places[i]] = null
 		default:
-			if label, ok := w.renamed[i][string(f.Text)]; ok {
+			if label, ok := withPresentLabels(w.result.columns[i].Type, f.Text, w.renamed[i]); ok {
 				f.Text = label
 				isRenamed = isRenamed || inKey
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
@@ -23,7 +24,7 @@ FROM pg_type t WHERE t.oid = coalesce(nullif($1::oid, 0), to_regtype(nullif($2::
 func (r *result) definitions(ctx context.Context, db *connection) (all []definition, _ error) {
 	for _, c := range r.columns {
 		collation := c.Type.GetCollation().GetName()
-		found := db.query(ctx, definitionQuery, fmt.Sprint(planOIDs[c.Type.Kind]), c.Type.Name, fmt.Sprint(modifierOf(c.Type)), collation)
+		found := db.query(ctx, definitionQuery, fmt.Sprint(value.OID(c.Type.Kind)), c.Type.Name, fmt.Sprint(modifierOf(c.Type)), collation)
 		if found.Err != nil {
 			return nil, found.Err
 		}

@@ -92,7 +92,11 @@ func (b *Binder) bind(n *ast.Node) (*planv1.Expr, error) {
 	case *ast.Node_FuncCall:
 		return b.function(node.FuncCall)
 	case *ast.Node_AIndirection:
-		return b.subscript(node.AIndirection)
+		return b.indirection(node.AIndirection)
+	case *ast.Node_AArrayExpr:
+		return b.arrayConstructor(node.AArrayExpr, nil)
+	case *ast.Node_RowExpr:
+		return b.rowConstructor(node.RowExpr)
 	}
 	return nil, unsupportedNode(n)
 }
@@ -138,7 +142,7 @@ func (b *Binder) apply(name string, args ...*planv1.Expr) (*planv1.Expr, error) 
 		return nil, err
 	}
 	b.NoteOperator(name, args...)
-	return b.fold(e, args...)
+	return b.foldShortcut(e, args...)
 }
 
 // Coerce converts an expression to a type.
@@ -158,7 +162,7 @@ func (b *Binder) CommonType(construct string, all []*planv1.Expr, offset int32) 
 
 // CheckEquality refuses a type or collation by whose values Holdfast cannot group.
 func (b *Binder) CheckEquality(t *planv1.Type, offset int32) error {
-	b.note(planv1.UseKind_USE_KIND_OPERATOR_CLASS, "", t)
+	b.noteEquality(t)
 	return located(expr.CheckEquality(b.Session, t), offset)
 }
 

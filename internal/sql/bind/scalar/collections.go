@@ -22,7 +22,19 @@ func (b *Binder) Collection(name string, args []*planv1.Expr, offset int32) (*pl
 	parts := slices.Clone(args)
 	switch name {
 	case "jsonb_agg":
-		parts[0], err = b.apply("to_jsonb", args...)
+		if parts[0], err = b.typed(args[0]); err == nil {
+			parts[0], err = b.apply("to_jsonb", parts[0])
+		}
+	case "json_agg":
+		delimiter := ", "
+		if value.IsContainer(args[0].Type) {
+			delimiter = ", \n "
+		}
+		parts = append(parts, constant(value.Text(delimiter), planv1.Kind_KIND_TEXT))
+		parts[0], err = b.apply("to_json", args...)
+	case "json_object_agg":
+		parts = parts[:1]
+		parts[0], err = b.apply("json_build_object", args...)
 	case "jsonb_object_agg":
 		parts = parts[:1]
 		parts[0], err = b.apply("jsonb_build_object", args...)

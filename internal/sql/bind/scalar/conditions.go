@@ -53,11 +53,18 @@ func (b *Binder) nullTest(n *ast.NullTest) (*planv1.Expr, error) {
 		name = "is not null"
 	}
 	if row := n.Arg.GetRowExpr(); row != nil {
-		return combine(b, "and", row.Args, func(field *ast.Node) (*planv1.Expr, error) { return b.call(name, field) })
+		fields, err := b.rowFields(row)
+		if err != nil {
+			return nil, err
+		}
+		return combine(b, "and", fields, func(field *planv1.Expr) (*planv1.Expr, error) { return b.apply(name, field) })
 	}
 	arg, err := b.Bind(n.Arg)
 	if err != nil {
 		return nil, err
+	}
+	if kindOf(arg) == planv1.Kind_KIND_RECORD {
+		name += " in each field"
 	}
 	if mayBeComposite(arg.Type) { // the test would look at each field
 		return nil, unsupported(strings.ToUpper(name)+" for type "+arg.Type.Name, "write IS [NOT] DISTINCT FROM NULL")

@@ -25,6 +25,21 @@ func (b *Binder) fold(e *planv1.Expr, bound ...*planv1.Expr) (*planv1.Expr, erro
 	return b.foldNew(e, done)
 }
 
+// foldShortcut is like fold, and then avoids an array where it can.
+func (b *Binder) foldShortcut(e *planv1.Expr, bound ...*planv1.Expr) (*planv1.Expr, error) {
+	e, err := b.fold(e, bound...)
+	return expr.Shortcut(e), err
+}
+
+// foldCasts folds only the casts around an expression.
+func (b *Binder) foldCasts(e *planv1.Expr) (*planv1.Expr, error) {
+	inner := e
+	for expr.Name(inner) == "cast" {
+		inner = inner.GetCall().Arguments[0]
+	}
+	return b.fold(e, inner)
+}
+
 func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Expr, error) {
 	call := e.GetCall()
 	if call == nil || done[e] {
@@ -36,7 +51,7 @@ func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Ex
 	}
 	call.Arguments = args
 	b.noteTypes(e)
-	if expr.Name(e) == "collate" || expr.ReturnsRows(e) || !hasConstantValue(e) {
+	if expr.Name(e) == "collate" || expr.ReturnsRows(e) || expr.IsPlaceholder(e) || !hasConstantValue(e) {
 		return e, expr.Check(b.Session, e)
 	}
 	session := *b.Session
@@ -90,8 +105,6 @@ func hasConstantValue(e *planv1.Expr) bool {
 		if slices.ContainsFunc(args, func(arg *planv1.Expr) bool { return isConstant(arg, value.Bool(name == "or")) }) {
 			return true
 		}
-	case "subquery", "parameter":
-		return false
 	case "coalesce":
 		for len(args) > 1 && isConstant(args[0], value.Value{}) {
 			args = args[1:]

@@ -33,19 +33,15 @@ func (b *Binder) function(n *ast.FuncCall) (*planv1.Expr, error) {
 		return nil, unknownFunction(name)
 	case IsAggregate(name) && n.Over == nil:
 		return nil, refusal.At(-1, "42803", "the aggregate function %s is not allowed here", name)
-	case n.FuncVariadic && len(n.Args) == 2 && strings.HasPrefix(name, "jsonb_extract_path"):
-		return b.withTextArray(name, n.Args[0], n.Args[1])
+	case n.FuncVariadic && len(n.Args) == 2 && strings.Contains(name, "_extract_path"):
+		return b.variadicPath(name, n.Args)
 	}
 	if err := checkPlainCall(name, n); err != nil {
 		return nil, err
 	}
 	switch {
-	case name == "regexp_match":
-		return nil, unsupported("regexp_match without a subscript", "write (regexp_match(text, pattern))[1], or test with text ~ pattern")
 	case name == "age" && len(n.Args) == 1:
 		return nil, unsupported("age with one argument", clockHint)
-	case name == "to_jsonb" && len(n.Args) == 1 && (n.Args[0].GetAConst().GetSval() != nil || n.Args[0].GetAConst().GetIsnull()):
-		return nil, refusal.At(-1, "42804", "could not determine the type of the argument of to_jsonb").WithHint("add ::text")
 	case name == "convert_to" && len(n.Args) == 2 && lastName(n.Args[1].GetTypeCast().GetTypeName().GetNames()) == "name":
 		return b.call(name, n.Args[0], n.Args[1].GetTypeCast().Arg) // as pg_get_viewdef prints the encoding
 	case name == "make_interval":
@@ -54,6 +50,25 @@ func (b *Binder) function(n *ast.FuncCall) (*planv1.Expr, error) {
 		name = "date_part"
 	}
 	return b.call(name, n.Args...)
+}
+
+// variadicPath binds json_extract_path or one of its kin with VARIADIC, as pg_get_viewdef prints them.
+func (b *Binder) variadicPath(name string, nodes []*ast.Node) (*planv1.Expr, error) {
+	args, err := b.bindAll(nodes)
+	if err != nil {
+		return nil, err
+	}
+	if path, _ := expr.Elements(args[1]); len(path) > 0 {
+		return b.apply(name, append(args[:1], path...)...)
+	}
+	document, suffix, _ := strings.Cut(name, "_extract_path")
+	if args[0], err = b.Coerce(args[0], value.TypeOf(typeKinds[document]), Implicit, -1); err != nil {
+		return nil, err
+	}
+	if suffix == "_text" {
+		return b.apply("#>>", args...)
+	}
+	return b.apply("#>", args...)
 }
 
 func checkPlainCall(name string, n *ast.FuncCall) error {

@@ -98,6 +98,10 @@ func columnNames(n *ast.Node) (own, fallback string) {
 		fallback = "case"
 	case *ast.Node_SubLink:
 		own = subqueryName(node.SubLink)
+	case *ast.Node_AArrayExpr:
+		own = "array"
+	case *ast.Node_RowExpr:
+		own = "row"
 	case *ast.Node_GroupingFunc:
 		own = "grouping"
 	case *ast.Node_CoalesceExpr:

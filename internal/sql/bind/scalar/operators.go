@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -36,13 +37,8 @@ func (b *Binder) operator(n *ast.A_Expr) (*planv1.Expr, error) {
 	case ast.A_Expr_Kind_AEXPR_NOT_BETWEEN, ast.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:
 		return b.between(n, "<", "or", ">", "and")
 	}
-	switch {
-	case n.Lexpr == nil && expr.TakesArray(name):
-		return nil, refusal.At(-1, "42883", "operator %s needs a left side", name)
-	case n.Lexpr == nil:
+	if n.Lexpr == nil {
 		return b.call(name, n.Rexpr)
-	case expr.TakesArray(name):
-		return b.withTextArray(name, n.Lexpr, n.Rexpr)
 	}
 	return b.infix(name, n)
 }
@@ -56,12 +52,14 @@ type operand struct {
 func (b *Binder) operands(nodes ...*ast.Node) ([]operand, error) {
 	all := make([]operand, len(nodes))
 	for i, n := range nodes {
-		fields := nodes[i : i+1]
-		if row := n.GetRowExpr(); row != nil {
-			fields, all[i].isRow = row.Args, true
-		}
 		var err error
-		if all[i].fields, err = b.bindAll(fields); err != nil {
+		if row := n.GetRowExpr(); row != nil {
+			all[i].isRow = true
+			all[i].fields, err = b.rowFields(row)
+		} else {
+			all[i].fields, err = b.bindAll(nodes[i : i+1])
+		}
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -89,9 +87,13 @@ func (b *Binder) distinct(name, nullTest string, n *ast.A_Expr) (*planv1.Expr, e
 // compare applies an operator to two expressions or two rows.
 func (b *Binder) compare(name string, left, right operand) (*planv1.Expr, error) {
 	switch {
-	case !left.isRow && !right.isRow:
-		return b.apply(name, left.fields[0], right.fields[0])
-	case left.isRow != right.isRow || len(left.fields) == 0:
+	case !left.isRow || !right.isRow:
+		sides, err := mapAll([]operand{left, right}, b.asValue)
+		if err != nil {
+			return nil, err
+		}
+		return b.apply(name, sides...)
+	case len(left.fields) == 0:
 		return nil, errRow
 	case len(left.fields) != len(right.fields):
 		return nil, refusal.At(-1, "42601", "unequal number of entries in row expressions")
@@ -179,11 +181,11 @@ func (b *Binder) in(name string, n *ast.A_Expr) (*planv1.Expr, error) {
 			constants = append(constants, item.fields[0])
 		}
 	}
-	if common, err := expr.CommonType("IN", slices.Concat(left.fields, constants)); err != nil || len(constants) < 2 {
+	if common, err := expr.CommonType("IN", slices.Concat(left.fields, constants)); err != nil || len(constants) < 2 || value.IsContainer(common) {
 		others = all[1:]
 	} else {
 		common.Modifier, common.Collation = nil, nil
-		term, err := b.compareEach(name, junction, left.fields[0], array{constants, common})
+		term, err := b.inConstants(name, junction, left.fields[0], constants, common)
 		if err != nil {
 			return nil, err
 		}
@@ -197,4 +199,14 @@ func (b *Binder) in(name string, n *ast.A_Expr) (*planv1.Expr, error) {
 		return nil, err
 	}
 	return b.apply(junction, append(terms, rest...)...)
+}
+
+// inConstants compares an expression with constants, which it first converts to a type.
+func (b *Binder) inConstants(name, junction string, left *planv1.Expr, constants []*planv1.Expr, t *planv1.Type) (*planv1.Expr, error) {
+	constants, castErr := b.coerceAll(constants, t, Implicit)
+	model, operatorErr := b.comparisonWith(name, left, t)
+	if err := cmp.Or(castErr, operatorErr); err != nil {
+		return nil, err
+	}
+	return b.compareEach(model, junction, left, constants)
 }

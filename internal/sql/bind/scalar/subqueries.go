@@ -7,7 +7,6 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -23,8 +22,6 @@ func (b *Binder) RowTest(link *ast.SubLink, left, right []*planv1.Expr) (*planv1
 		return nil, refusal.At(link.Location, "42601", "subquery has too many columns")
 	case len(left) > len(right):
 		return nil, refusal.At(link.Location, "42601", "subquery has too few columns")
-	case expr.TakesArray(name):
-		return nil, located(errArray, link.Location)
 	}
 	isRow := len(left) > 1
 	test, err := b.compare(name, operand{left, isRow}, operand{right, isRow})
@@ -51,6 +48,8 @@ func subqueryName(link *ast.SubLink) string {
 	switch link.SubLinkType {
 	case ast.SubLinkType_EXISTS_SUBLINK:
 		return "exists"
+	case ast.SubLinkType_ARRAY_SUBLINK:
+		return "array"
 	case ast.SubLinkType_EXPR_SUBLINK:
 		return lastName(link.OperName)
 	}

@@ -16,26 +16,21 @@ import (
 )
 
 // typeKinds has the names of pg_type. The parser translates the standard's names, such as INTEGER.
-var typeKinds = map[string]planv1.Kind{
-	"bool": planv1.Kind_KIND_BOOL, "int2": planv1.Kind_KIND_INT2, "int4": planv1.Kind_KIND_INT4, "int8": planv1.Kind_KIND_INT8,
-	"float4": planv1.Kind_KIND_FLOAT4, "float8": planv1.Kind_KIND_FLOAT8, "numeric": planv1.Kind_KIND_NUMERIC,
-	"text": planv1.Kind_KIND_TEXT, "varchar": planv1.Kind_KIND_VARCHAR, "bpchar": planv1.Kind_KIND_CHAR,
-	"bytea": planv1.Kind_KIND_BYTEA, "uuid": planv1.Kind_KIND_UUID, "jsonb": planv1.Kind_KIND_JSONB,
-	"date": planv1.Kind_KIND_DATE, "time": planv1.Kind_KIND_TIME, "interval": planv1.Kind_KIND_INTERVAL,
-	"timestamp": planv1.Kind_KIND_TIMESTAMP, "timestamptz": planv1.Kind_KIND_TIMESTAMPTZ,
-}
+var typeKinds = value.BuiltinKinds()
 
 var similarTypes = map[string]string{
-	"json": "jsonb", "timetz": "timestamptz", "money": "numeric", "serial": "integer", "bigserial": "bigint", "string": "text",
+	"timetz": "timestamptz", "money": "numeric", "serial": "integer", "bigserial": "bigint", "string": "text",
 	"double": "double precision", "datetime": "timestamp", "tinyint": "smallint", "long": "bigint", "inet": "text", "name": "text",
 }
 
 // Type returns the type that a name stands for.
 func (b *Binder) Type(n *ast.TypeName) (*planv1.Type, error) {
-	if len(n.ArrayBounds) > 0 {
-		return nil, refusal.Unsupported(n.Location, "an array type", arrayHint)
+	t, err := b.elementType(n)
+	if err != nil || len(n.ArrayBounds) == 0 {
+		return t, err
 	}
-	return b.elementType(n)
+	t, err = expr.ArrayType(t)
+	return t, located(err, n.Location)
 }
 
 // elementType ignores the brackets of an array type.
@@ -112,12 +107,16 @@ func typeModifier(kind planv1.Kind, numbers []int32) (int32, error) {
 }
 
 func (b *Binder) typeCast(n *ast.TypeCast) (*planv1.Expr, error) {
-	if name, _ := builtinName(n.TypeName.Names); name == "unknown" && n.Arg.GetAConst().GetIsnull() { // as pg_get_viewdef prints NULL
+	name, _ := builtinName(n.TypeName.Names)
+	if name == "unknown" && n.Arg.GetAConst().GetIsnull() || name == "record" && IsStar(n.Arg) { // as pg_get_viewdef prints these
 		return b.Bind(n.Arg)
 	}
 	to, err := b.Type(n.TypeName)
 	if err != nil {
 		return nil, err
+	}
+	if elements := n.Arg.GetAArrayExpr(); elements != nil && to.Kind == planv1.Kind_KIND_ARRAY {
+		return b.arrayConstructor(elements, to)
 	}
 	return b.cast(n.Arg, to)
 }

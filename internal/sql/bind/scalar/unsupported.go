@@ -16,13 +16,9 @@ const (
 	clockHint = "a query reads the clock with now(), current_date or localtimestamp, except in generated columns and in the time of a window. " +
 		"For the time of a topic's record, declare the column: at timestamptz OPTIONS (metadata 'timestamp')"
 	windowHint = "window functions work in the select list and in ORDER BY"
-	arrayHint  = "an array can only be written out, as in x = ANY (ARRAY[1, 2]); otherwise use a jsonb or a table"
 )
 
-var (
-	errRow   = unsupported("a row as a value", "compare two rows, as in (a, b) = (c, d), or use the fields one by one")
-	errArray = unsupported("an array as a value", arrayHint)
-)
+var errRow = unsupported("this comparison of rows", "compare the fields one by one")
 
 // unsupported returns a refusal to which Bind adds the position.
 func unsupported(construct, hint string) error { return refusal.Unsupported(-1, construct, hint) }
@@ -31,19 +27,14 @@ func unsupported(construct, hint string) error { return refusal.Unsupported(-1, 
 var alternatives = []struct{ names, hint string }{
 	{"now clock_timestamp statement_timestamp transaction_timestamp timeofday", clockHint},
 	{"random gen_random_uuid uuidv4 uuidv7 nextval", "a row must always give the same result; derive a value from its key with md5"},
-	{"ln log log10 exp cbrt sin cos tan asin acos atan atan2", "its last digit depends on the database's version or machine; apply it when you read the result"},
+	{"cbrt sin cos tan asin acos atan atan2", "its last digit depends on the database's version or machine; apply it when you read the result"},
 	{"width_bucket", "write floor((x - low) * count / (high - low)) + 1"},
 	{"corr covar_pop covar_samp", "compute it from avg(x * y), avg(x), avg(y) and stddev_pop"},
-	{"json_agg", "use jsonb_agg"},
-	{"json_object_agg", "use jsonb_object_agg"},
 	{"json_agg_strict jsonb_agg_strict", "write jsonb_agg(x) FILTER (WHERE x IS NOT NULL)"},
 	{"xmlagg", "write string_agg(x, ',' ORDER BY ...)"},
 	{"any_value", "use min or max"},
 	{"row_number rank dense_rank lag lead first_value last_value nth_value ntile percent_rank cume_dist", windowHint},
 	{"regexp_matches", "write (regexp_match(text, pattern))[1]"},
-	{"string_to_array regexp_split_to_array", "use split_part"},
-	{"array_length cardinality array_to_string array_position", arrayHint},
-	{"json_build_object json_build_array to_json row_to_json", "use jsonb_build_object, jsonb_build_array or to_jsonb"},
 	{"jsonb_set jsonb_insert", "use || with jsonb_build_object"},
 	{"jsonb_path_query jsonb_path_query_first jsonb_path_exists", "use ->, ->>, #>> or @>"},
 	{"overlaps", "write start1 < end2 AND start2 < end1"},
@@ -87,10 +78,6 @@ func unsupportedNode(n *ast.Node) error {
 		return refusal.At(-1, "42703", "column %q does not exist", ColumnName(n))
 	case *ast.Node_ParamRef:
 		return refusal.At(-1, "42P02", "there is no parameter $%d", node.ParamRef.Number)
-	case *ast.Node_RowExpr:
-		return errRow
-	case *ast.Node_AArrayExpr:
-		return errArray
 	case *ast.Node_NamedArgExpr:
 		return unsupported("a named argument", "give the arguments in their order")
 	case *ast.Node_GroupingFunc:

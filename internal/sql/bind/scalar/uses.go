@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -42,7 +43,11 @@ func (b *Binder) note(kind planv1.UseKind, name string, types ...*planv1.Type) {
 	}
 	use := &planv1.Use{Kind: kind, Name: name}
 	for _, t := range types {
-		use.Types = append(use.Types, &planv1.Type{Kind: t.GetKind(), Name: t.GetName()})
+		named := &planv1.Type{Kind: t.GetKind(), Name: t.GetName()}
+		if value.IsContainer(t) { // the database's overloads have only a name for such a type
+			named = &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: cmp.Or(t.Name, "record")}
+		}
+		use.Types = append(use.Types, named)
 	}
 	if kind == planv1.UseKind_USE_KIND_ALL_LABELS {
 		use.Types[0].Labels = types[0].Labels
@@ -73,17 +78,12 @@ func (b *Binder) noteNode(n *ast.Node, e *planv1.Expr) {
 	switch op := n.GetAExpr(); {
 	case n.GetFuncCall() != nil:
 		b.noteCall(n.GetFuncCall())
-	case n.GetAIndirection().GetArg().GetFuncCall() != nil:
-		b.noteCall(n.GetAIndirection().Arg.GetFuncCall())
 	case op.GetKind() == ast.A_Expr_Kind_AEXPR_OP && lastName(op.Name) == "=" && (op.Lexpr.GetAConst().GetIsnull() || op.Rexpr.GetAConst().GetIsnull()):
 		b.note(planv1.UseKind_USE_KIND_SETTING, "transform_null_equals")
 	}
 }
 
 func (b *Binder) noteCall(call *ast.FuncCall) {
-	if call.Funcformat == Subscripted { // the node of the subscript has the call as it was written
-		return
-	}
 	var types []*planv1.Type
 	for _, argument := range call.Args {
 		types = append(types, b.Uses.types[cmp.Or(argument.GetNamedArgExpr().GetArg(), argument)])
@@ -101,9 +101,7 @@ func (b *Binder) NoteOperator(name string, operands ...*planv1.Expr) {
 		return
 	}
 	types := []*planv1.Type{operands[0].Type}
-	if expr.TakesArray(name) {
-		types = append(types, &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: "text[]"})
-	} else if len(operands) > 1 {
+	if len(operands) > 1 {
 		types = append(types, operands[1].Type)
 	}
 	b.note(planv1.UseKind_USE_KIND_OPERATOR, operator, types...)
@@ -112,27 +110,32 @@ func (b *Binder) NoteOperator(name string, operands ...*planv1.Expr) {
 // noteTypes notes what a new call assumes of the types of its arguments.
 func (b *Binder) noteTypes(e *planv1.Expr) {
 	arguments := e.GetCall().Arguments
-	switch expr.Name(e) {
-	case "cast":
+	if expr.UsesOperatorClass(e) {
+		b.noteEquality(arguments[0].Type)
+	}
+	switch {
+	case expr.Name(e) == "cast":
 		b.noteCast(arguments[0], e.Type)
-	case "<", "<=", ">", ">=":
+	case expr.Orders(e):
 		b.noteAllLabels(arguments[0].Type)
-	case "greatest", "least":
-		b.noteOrder(e.Type)
-	case "to_jsonb", "jsonb_build_object", "jsonb_build_array": // they look for a cast to json of each type that is not built in
+	case expr.MakesJSON(e): // it looks for a cast to json of each type that is not built in
 		for _, argument := range arguments {
-			if argument.Type.GetName() != "" {
-				b.note(planv1.UseKind_USE_KIND_CAST, "", argument.Type, &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: "json"})
+			for _, t := range value.Scalars(argument.Type) {
+				if t.GetName() != "" {
+					b.note(planv1.UseKind_USE_KIND_CAST, "", t, value.TypeOf(planv1.Kind_KIND_JSON))
+				}
 			}
 		}
 	}
 }
 
 func (b *Binder) noteCast(from *planv1.Expr, to *planv1.Type) {
-	if !isLiteral(from) && kindOf(from) != to.Kind && !b.Resolved {
+	if !isLiteral(from) && (kindOf(from) != to.Kind || from.Type.Name != to.Name) && !b.Resolved {
 		b.note(planv1.UseKind_USE_KIND_CAST, "", from.Type, to)
 	}
 	switch label, isConstant := constantValue(from); {
+	case to.Kind == planv1.Kind_KIND_ARRAY:
+		b.noteElementCasts(from, to.Element)
 	case !isConstant:
 		b.noteAllLabels(to)
 	case slices.Contains(to.Labels, label.Text()) && !label.IsNull():
@@ -140,13 +143,40 @@ func (b *Binder) noteCast(from *planv1.Expr, to *planv1.Type) {
 	}
 }
 
+// noteElementCasts notes what a cast to an array assumes of the elements.
+func (b *Binder) noteElementCasts(from *planv1.Expr, to *planv1.Type) {
+	switch text, isConstant := constantValue(from); {
+	case kindOf(from) == planv1.Kind_KIND_ARRAY:
+		b.noteCast(expr.Column(0, from.Type.Element), to)
+	case !isConstant:
+		b.noteAllLabels(to)
+		b.note(planv1.UseKind_USE_KIND_SETTING, "array_nulls")
+	default:
+		texts, _ := value.Parse(b.Session, value.ArrayOf(value.TypeOf(planv1.Kind_KIND_TEXT)), text.Text()) // the cast reports the error
+		for v := range texts.Elements {
+			b.noteCast(constant(v, planv1.Kind_KIND_UNSPECIFIED), to)
+			if v.IsNull() && !b.Resolved {
+				b.note(planv1.UseKind_USE_KIND_SETTING, "array_nulls")
+			}
+		}
+	}
+}
+
+func (b *Binder) noteEquality(t *planv1.Type) {
+	for _, t := range value.Scalars(t) {
+		b.note(planv1.UseKind_USE_KIND_OPERATOR_CLASS, "", t)
+	}
+}
+
 func (b *Binder) noteOrder(t *planv1.Type) {
-	b.note(planv1.UseKind_USE_KIND_OPERATOR_CLASS, "", t)
+	b.noteEquality(t)
 	b.noteAllLabels(t)
 }
 
 func (b *Binder) noteAllLabels(t *planv1.Type) {
-	if t.GetKind() == planv1.Kind_KIND_ENUM {
-		b.note(planv1.UseKind_USE_KIND_ALL_LABELS, "", t)
+	for _, t := range value.Scalars(t) {
+		if t.GetKind() == planv1.Kind_KIND_ENUM {
+			b.note(planv1.UseKind_USE_KIND_ALL_LABELS, "", t)
+		}
 	}
 }

@@ -28,8 +28,8 @@ SELECT ^cnets FROM orders -- "cents"
 SELECT 1 FROM ^ordres -- "orders"
 SELECT 1 FROM ^clikcs -- "clicks"
 SELECT ^orders.id FROM orders o -- here are: o
-SELECT ^o FROM orders o -- whole row
-SELECT count(^o.*) FROM orders o -- whole row
+SELECT ^o FROM orders o (a) -- whole row
+SELECT count(^l.*) FROM orders LEFT JOIN (SELECT 1) l ON true -- whole row
 SELECT ^xmin FROM orders -- system column
 SELECT ^$1 -- no parameter
 ^SELECT FROM orders -- without columns
@@ -62,7 +62,7 @@ SELECT 1 FROM ^read_csv('a') WITH ORDINALITY -- ORDINALITY
 SELECT 1 FROM ^read_csv('a', "csv.header" => false) -- CREATE FOREIGN TABLE
 SELECT 1 FROM ^read_csv() -- needs a path
 SELECT 1 FROM read_csv('a', ^'b') -- one path
-SELECT ^ARRAY(SELECT 1) -- ARRAY with a subquery
+SELECT ^ARRAY(SELECT 1, 2) -- only one column
 SELECT (1, 2) ^= (SELECT 1, 2) -- comparing a row
 SELECT 1 LIMIT ^(SELECT 1) -- must be a constant
 CREATE FUNCTION f() RETURNS int RETURN ^(SELECT 1) -- subquery in a function
@@ -76,17 +76,18 @@ INSERT INTO urls SELECT url FROM clicks ORDER BY ^customer -- sort when you read
 INSERT INTO urls SELECT customer FROM clicks UNION ALL SELECT 1 ORDER BY ^1 -- endless input
 SELECT sum(cents), ^cents FROM orders -- GROUP BY
 SELECT ^sum(cents ORDER BY id) FROM orders -- ORDER BY in a call
-SELECT ^array_agg(note) FROM orders -- array_agg
+SELECT ^array_agg(DISTINCT note) FROM orders -- ordering text
+CREATE MATERIALIZED VIEW ^v AS SELECT o FROM orders o -- a row as the value
 SELECT id FROM orders ORDER BY ^id USING > -- USING
 SELECT id FROM orders ORDER BY ^note -- COLLATE "C"
 CREATE MATERIALIZED VIEW v AS SELECT id FROM orders ORDER BY ^note LIMIT 1 -- COLLATE "C"
 SELECT id FROM (TABLE orders ORDER BY cents) x LIMIT ^1 -- repeat the ORDER BY
 SELECT DISTINCT ON (^customer) id FROM (TABLE orders ORDER BY cents) x -- repeat the ORDER BY
 SELECT ^sum(DISTINCT cents) OVER () FROM orders -- in a window function
-SELECT ^json_agg(cents) OVER () FROM orders -- json_agg
+SELECT ^xmlagg(cents) OVER () FROM orders -- xmlagg
 SELECT ^rank(1) WITHIN GROUP (ORDER BY id) FROM orders -- WITHIN GROUP
 SELECT ^percentile_cont(id) WITHIN GROUP (ORDER BY cents) FROM orders GROUP BY id -- not constant
-SELECT ^jsonb_agg(id) FROM (SELECT id FROM orders ORDER BY id) x -- relies on the order
+SELECT ^jsonb_agg(id) FROM (SELECT id FROM orders ORDER BY cents) x -- relies on the order
 SELECT ^lag(id) OVER () FROM (SELECT id FROM orders ORDER BY id) x -- relies on the order
 SELECT rank() OVER (ROWS ^id PRECEDING) FROM orders -- frame
 SELECT 1 FROM ^lookup(orders) -- right side

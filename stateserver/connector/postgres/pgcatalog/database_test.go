@@ -78,7 +78,7 @@ func types(t *testing.T, db *postgrestest.Server) {
 		`name: "id" not_null: true type {kind: KIND_INT4}`,
 		`name: "c" type {kind: KIND_VARCHAR modifier: 7 collation {name: "C" provider: "c" collate: "C" ctype: "C"}}`,
 		`name: "m" type {kind: KIND_ENUM name: "public.mood" labels: ["b", "a"]}`,
-		`name: "ms" type {kind: KIND_OTHER name: "public.mood[]"}`,
+		`name: "ms" type {kind: KIND_ARRAY name: "public.mood[]" element {kind: KIND_ENUM name: "public.mood" labels: ["b", "a"]}}`,
 		`name: "f" type {kind: KIND_TEXT collation {name: "folded" provider: "i" collate: "und-u-ks-level2" ctype: "und-u-ks-level2" nondeterministic: true}}`,
 	} {
 		expectMessage(t, found.Columns[i], want)

@@ -48,6 +48,8 @@ SELECT ARRAY(SELECT json_build_object('kind', kind, 'name', name, 'optional', op
 		WHERE t.oid IN (SELECT enumtypid FROM pg_enum)) AS labels,
 	ARRAY(SELECT format('%s.%s', relation, name) FROM uses JOIN pg_attribute ON attrelid = to_regclass(relation) AND attname = name
 		WHERE NOT has_column_privilege(attrelid, attnum, 'SELECT')) AS denied,
+	(SELECT json_object_agg(relation, (SELECT count(*)::text FROM pg_attribute WHERE attrelid = to_regclass(relation) AND attnum > 0 AND NOT attisdropped))
+		FROM uses WHERE to_regclass(relation) IS NOT NULL) AS widths,
 	json_build_object('transform_null_equals', current_setting('transform_null_equals')::bool, 'array_nulls', NOT current_setting('array_nulls')::bool,
 		'standard_conforming_strings', NOT current_setting('standard_conforming_strings')::bool) AS altered`
 
@@ -58,6 +60,8 @@ type meanings struct {
 	Labels map[string][]string
 	// Denied lists the columns that the user may not read, each after its relation and a dot.
 	Denied []string
+	// Widths has the number of columns of each relation that exists.
+	Widths map[string]string
 	// Altered is set for each setting that does not have its default.
 	Altered map[string]bool
 }
@@ -144,6 +148,10 @@ func (m *meanings) conflict(use *planv1.Use) (cause, remedy string) {
 	case planv1.UseKind_USE_KIND_ALL_LABELS:
 		if enum := use.Types[0]; !slices.Equal(m.Labels[enum.Name], enum.Labels) {
 			return fmt.Sprintf("the labels of the enum %s have changed, and the query sorts or converts them", enum.Name), "a plan has their order"
+		}
+	case planv1.UseKind_USE_KIND_WHOLE_ROW:
+		if width, exists := m.Widths[use.Relation]; exists && width != use.Name {
+			return fmt.Sprintf("the columns of %s have changed, and the query reads its whole rows", use.Relation), "a plan has their list"
 		}
 	case planv1.UseKind_USE_KIND_VIEW_COLUMN, planv1.UseKind_USE_KIND_GENERATED_COLUMN:
 		if slices.Contains(m.Denied, use.Relation+"."+use.Name) {

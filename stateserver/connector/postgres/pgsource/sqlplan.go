@@ -196,7 +196,7 @@ func (t *table) checkPlannedColumns(columns []postgres.PlanColumn) error {
 		switch now, exists := byName[was.Name]; {
 		case !exists:
 			return needsRebuild("the column %q of %s was dropped or renamed", was.Name, t.Name)
-		case !sameType(withoutLength(was.Type), withoutLength(now.Type)):
+		case !sameType(withoutLength(was.Type), withoutLength(now.Type)) && !proto.Equal(was.Type, now.PassedOn):
 			return needsRebuild("the type or the collation of the column %q of %s has changed", was.Name, t.Name)
 		case was.NotNull && !now.NotNull:
 			return needsRebuild("the column %q of %s has lost NOT NULL, on which the job relies", was.Name, t.Name)
@@ -251,6 +251,9 @@ func (t *table) lacksPlannedLabel(column string) bool {
 
 // sameType reports whether a plan for one type also fits the other. The labels of an enum may differ, if the common ones keep their order.
 func sameType(a, b *planv1.Type) bool {
+	if a.Element != nil && b.Element != nil {
+		a, b = value.ElementOf(a), value.ElementOf(b)
+	}
 	common := func(t, other *planv1.Type) *planv1.Type {
 		t = proto.CloneOf(t)
 		t.Labels = slices.DeleteFunc(t.Labels, func(label string) bool { return !slices.Contains(other.Labels, label) })

@@ -1,0 +1,23 @@
+SELECT k, array_agg(s ORDER BY id DESC), array_agg(DISTINCT s) AS d, array_agg(v ORDER BY id) FILTER (WHERE id > 2) AS f FROM a GROUP BY k;
+SELECT array_agg(ARRAY[id, k] ORDER BY id), (array_agg(ARRAY[id] ORDER BY id))[1] AS e, min(ARRAY[k, id]), (array_agg(s ORDER BY id))[count(*)] AS l FROM a;
+SELECT id, array_agg(k) OVER (ORDER BY id ROWS 2 PRECEDING), json_agg(j) OVER (ORDER BY id) FROM a;
+SELECT id, ARRAY(SELECT n FROM b WHERE b.k = a.k ORDER BY id DESC), ARRAY(SELECT c FROM b ORDER BY id LIMIT 2) AS two FROM a;
+SELECT a.id, x.ids FROM a JOIN (SELECT array_agg(id ORDER BY id) AS ids FROM b GROUP BY k) x ON a.id = ANY (x.ids);
+SELECT a.id, b.id AS other FROM a JOIN b ON ARRAY[a.n] = ARRAY[b.n];
+SELECT ARRAY[k] FROM a UNION SELECT ARRAY[k] FROM b UNION SELECT '{}';
+SELECT x::int[] FROM (SELECT DISTINCT ARRAY[id / 10.0] AS x FROM a) d;
+SELECT id FROM a WHERE k = ANY (ARRAY[(SELECT min(k) FROM b), 2]::int[]::bigint[]) AND s ~ ANY ('{x,2}');
+SELECT count(DISTINCT (k, n)), count(a) AS whole, count(DISTINCT ARRAY[n]) AS arrays FROM a;
+SELECT row_to_json(a), to_jsonb(a.*), a::text, (a).s, a IS NULL AS empty, a IS NOT NULL AS full, ROW(a.*, 1)::text AS longer FROM a;
+SELECT a.id, json_agg(b ORDER BY b.id), count(b), jsonb_agg(b ORDER BY b.id) FILTER (WHERE b IS NOT NULL) FROM a LEFT JOIN b USING (k) GROUP BY a.id;
+SELECT to_json(a) AS l, to_json(b) AS r FROM a FULL JOIN b USING (id);
+SELECT id, (SELECT row_to_json(x) FROM (SELECT a.s, count(*) AS "a count", to_json(a) FROM b WHERE b.k = a.k) x) FROM a;
+SELECT id, to_json(r), (r).t FROM a LEFT JOIN (SELECT r FROM (SELECT k, t FROM b) r) x ON (r).k = a.k;
+SELECT x.id, y.id AS other FROM b x, b y WHERE x < y;
+SELECT json_agg(x), array_agg(k), (SELECT string_agg(t, '') FROM (SELECT id, t FROM b ORDER BY id DESC) y) FROM (SELECT id, k FROM a ORDER BY k DESC, id) x;
+SELECT json_object_agg(s, j ORDER BY id), json_agg(ARRAY[k] ORDER BY id), jsonb_object_agg(id, ARRAY[s]), json_build_object('n', count(*)) FROM a;
+SELECT jsonb_agg(DISTINCT x::jsonb) FROM (SELECT j::text FROM a UNION ALL VALUES ('10'), ('"b"'), ('null'), ('true'), ('[[]]'), ('[2]'), ('[1,1]'), ('{"aa":1}'), ('{"b":0}')) v (x);
+SELECT id, j -> 'a' AS a, (SELECT count(*) FROM b WHERE json_typeof(j) > c::text) FROM a;
+-- Unordered lists, and lists with ties, line up.
+SELECT id, s[array_position(ids, id)], k ->> array_position(ids, id) - 1 AS k FROM (SELECT id FROM a) a, (SELECT array_agg(id) AS ids, string_to_array(string_agg(repeat(s, 30), ','), ',') AS s, json_agg(k) AS k FROM a) l;
+SELECT id, s[array_position(ids, id)] FROM (SELECT id FROM a) a, (SELECT array_agg(id ORDER BY id > 4) AS ids, array_agg(s ORDER BY id > 4) AS s FROM a) l;
