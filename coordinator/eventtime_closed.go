@@ -165,17 +165,17 @@ func (t *RestoredTime) describeJoins(j jobState, chain []string, enabled bool) {
 	enabled = enabled && CheckpointsEnabled(j) && !j.Spec.StrictTime
 	bounded := !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Source != nil && !traits.Ends(o.Source) })
 	t.Joins = map[string]*holdfastv1.OperatorDefinition{}
+	flow, reached := resultflow.Of(j.Spec), map[string]bool{}
 	for _, o := range j.Spec.Operators {
 		alwaysKept := enabled && isJoinWithoutWindows(o) && ClosesByEventTime(o) && o.Definition.Withdraws
 		t.KeepsJoins = t.KeepsJoins || alwaysKept
-		if !slices.Contains(chain, o.Uid) {
-			continue
-		}
-		if isJoinWithoutWindows(o) {
+		inChain := slices.Contains(chain, o.Uid)
+		reached[o.Uid] = inChain || slices.ContainsFunc(o.Inputs, func(in *holdfastv1.OperatorInput) bool { return reached[in.OperatorUid] })
+		if inChain && isJoinWithoutWindows(o) {
 			t.Joins[o.Uid] = o.Definition
 		}
-		keptWindows := enabled && ClosesByEventTime(o) && !t.ClosesAtEnd
-		t.HoldsAtEnds = t.HoldsAtEnds || bounded && (alwaysKept || keptWindows)
+		keptWindows := enabled && ClosesByEventTime(o) && !t.ClosesAtEnd && flow[o.Uid].EndsInUpserts
+		t.HoldsAtEnds = t.HoldsAtEnds || bounded && reached[o.Uid] && (alwaysKept || keptWindows)
 	}
 	t.KeepsAtEnd = t.KeepsAtEnd || t.KeepsJoins
 }

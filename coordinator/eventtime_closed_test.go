@@ -3,6 +3,7 @@ package coordinator
 import (
 	"testing"
 
+	"github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -43,6 +44,30 @@ func TestClosesAtEnd_DependsOnAllConsumers(t *testing.T) {
 		}
 		if got := closesAtEnd(spec, []string{first.Uid}); got != c.closes {
 			t.Errorf("%s: the window closes: %v, want %v", name, got, c.closes)
+		}
+	}
+}
+
+// Rule U10: otherwise a chain before the window would pass on the data time of whichever sender ends last.
+func TestHoldsAtEnds_IncludesTheChainsBeforeAKeptWindow(t *testing.T) {
+	after := func(uid string) []*holdfastv1.OperatorInput { return []*holdfastv1.OperatorInput{{OperatorUid: uid}} }
+	hours := &holdfastv1.OperatorDefinition{
+		Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW, Windows: &holdfastv1.WindowDefinition{SizeMs: 3_600_000}, Withdraws: true,
+	}
+	j := &internalv1.Job{Spec: CounterSpec("hours")}
+	j.Spec.Checkpoint.IntervalMs = 1000
+	j.Spec.Operators = []*holdfastv1.Operator{
+		{Uid: "in", Source: &holdfastv1.SourceSpec{Traits: &holdfastv1.SourceTraits{Bounded: true}}},
+		{Uid: "before", Inputs: after("in")},
+		{Uid: "beside", Inputs: after("in")},
+		{Uid: "window", Inputs: after("before"), Definition: hours},
+		{Uid: "table", Inputs: after("window"), Sink: &holdfastv1.SinkSpec{Connector: "postgres", Properties: map[string]string{"key": "id"}}},
+	}
+	for uid, want := range map[string]bool{"before": true, "window": true, "beside": false, "table": false} {
+		var got RestoredTime
+		got.describeJoins(j, []string{uid}, true)
+		if got.HoldsAtEnds != want {
+			t.Errorf("an ended stream holds the data time of %s: %v, want %v", uid, got.HoldsAtEnds, want)
 		}
 	}
 }
