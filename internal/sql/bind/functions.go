@@ -31,7 +31,7 @@ type function struct {
 func (b *binder) createFunction(s *ast.CreateFunctionStmt) (err error) {
 	const form = "write CREATE FUNCTION name(parameter type) RETURNS type RETURN expression"
 	f := &function{name: words(s.Funcname)[0], body: s.SqlBody.GetReturnStmt().GetReturnval()}
-	taken := b.functions[f.name] != nil || scalar.IsFunction(f.name) || windowFunctions[f.name].function != 0
+	taken := b.functions[f.name] != nil || scalar.IsFunction(f.name) && !expr.IsRedefinable(f.name) || windowFunctions[f.name].function != 0
 	if err := cmp.Or(
 		only(s, b.offset, "replace", "funcname", "parameters", "return_type", "options", "sql_body"),
 		forbid(f.body == nil || s.ReturnType == nil, b.offset, "a function without RETURNS and RETURN", form),

@@ -200,6 +200,8 @@ func (s scope) resolveCall(call *ast.FuncCall) (*planv1.Expr, error) {
 	switch {
 	case call.Over != nil:
 		return s.windowFunction(name, call)
+	case s.functions[written] != nil && s.env.server == nil && expr.IsRedefinable(written):
+		return s.callFunction(s.functions[written], call)
 	case windowFunctions[name].function != 0 && call.AggWithinGroup:
 		return nil, refusal.Unsupported(call.Location, name+" WITHIN GROUP", "count the earlier rows with count(*) FILTER (WHERE ...)")
 	case windowFunctions[name].function != 0:

@@ -7,7 +7,6 @@ import (
 	"github.com/sqlc-dev/oliphant"
 	"github.com/sqlc-dev/oliphant/ast"
 
-	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -64,7 +63,7 @@ func (b *binder) checkUses() error {
 func (b *binder) serverOf(use *planv1.Use) *server {
 	switch use.Kind {
 	case planv1.UseKind_USE_KIND_FUNCTION:
-		if b.functions[use.Name] != nil && !scalar.IsFunction(use.Name) {
+		if b.functions[use.Name] != nil {
 			return nil
 		}
 	case planv1.UseKind_USE_KIND_ALL_LABELS:

@@ -156,6 +156,12 @@ func IsFunction(name string) bool {
 	return byName[name] != nil && !isOperator(name) && byName[name][0].number >= firstFunction
 }
 
+// IsRedefinable reports whether a script may have its own function with a built-in name, as it could before that name was added.
+func IsRedefinable(name string) bool {
+	const firstAdded = 519 // after release 0.4.0
+	return name == "json" || IsFunction(name) && !IsAggregate(name) && byName[name][0].number >= firstAdded
+}
+
 // FunctionNames returns the sorted names of the supported functions and aggregates.
 func FunctionNames() []string {
 	names := []string{"coalesce", "greatest", "least", "nullif"}

@@ -23,6 +23,7 @@ func TestSQL(t *testing.T) {
 	for name, run := range map[string]func(*testing.T){
 		"Releases": d.releases, "Types": d.viewTypes, "Rebuild": d.rebuild, "OldSnapshot": d.oldSnapshot, "Strangers": d.strangers,
 		"RejectedRow": d.rejectedRow, "UsersTables": d.usersTables, "RenamedLabel": d.renamedLabel, "Large": d.largeRelease, "Probe": d.probe,
+		"Arrays": d.arrayColumns,
 	} {
 		t.Run(name, run)
 	}
@@ -230,6 +231,16 @@ func (d database) renamedLabel(t *testing.T) {
 	sink.Write(t, release(2, "U0 ok|2")...)
 	sink.Write(t, release(3, "I0 fine|3", "D0 ok|2", "D0 sad|1")...)
 	d.expect(t, "TABLE moods", "fine|3")
+}
+
+func (d database) arrayColumns(t *testing.T) {
+	d.Query(t, "CREATE TYPE shade AS ENUM ('red', 'blue')")
+	sink := d.openGate(t, d.view(t, "lists", `k int PRIMARY KEY, s shade[], v varchar(3)[] COLLATE "POSIX", j json`))
+	sink.Write(t, release(1, "C0", `I0 1|{red}|[0:1]={"a b",NULL}|{"a" : 1}`, "I0 2|{}|{}|1")...)
+	d.Query(t, "ALTER TYPE shade RENAME VALUE 'red' TO 'dark red'")
+	sink.Write(t, release(2, "U0 2|{blue,NULL,red}|{{a},{b}}|[ ]")...)
+	d.expect(t, "TABLE lists ORDER BY k", `1|{"dark red"}|[0:1]={"a b",NULL}|{"a" : 1}`, `2|{blue,NULL,"dark red"}|{{a},{b}}|[ ]`)
+	d.expect(t, "SELECT format_type(atttypid, atttypmod) FROM pg_attribute WHERE attrelid = 'lists'::regclass AND attname = 'v'", "character varying(3)[]")
 }
 
 func (d database) largeRelease(t *testing.T) {

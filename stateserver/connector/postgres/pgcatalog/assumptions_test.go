@@ -20,6 +20,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
@@ -46,8 +47,9 @@ func cast(from, to string) string {
 }
 
 const (
-	withThird = "ALTER TABLE t ADD g numeric(9, 2) GENERATED ALWAYS AS (id / 3.0) STORED;"
-	policy    = "ALTER TABLE t ENABLE ROW LEVEL SECURITY;"
+	withThird  = "ALTER TABLE t ADD g numeric(9, 2) GENERATED ALWAYS AS (id / 3.0) STORED;"
+	withArrays = `ALTER TABLE t ADD a varchar(3)[] COLLATE "C", ADD ms mood[], ADD doc json;`
+	policy     = "ALTER TABLE t ENABLE ROW LEVEL SECURITY;"
 )
 
 // A migration is made while a query runs. `cause` is a part of the job's suspension, or empty if the job must continue.
@@ -89,6 +91,11 @@ var migrations = map[string]migration{
 	"unused_revoked": {"", "id FROM v", "BEGIN; REVOKE SELECT ON v FROM @; GRANT SELECT (id) ON v TO @; COMMIT", ""},
 	"widened":        {"", "c FROM t", "ALTER TABLE t ALTER c TYPE varchar(9), DROP n; UPDATE t SET c = 'four'", ""},
 	"outgrown":       {"", "c FROM t", "ALTER TABLE t ALTER c TYPE varchar(9); UPDATE t SET c = 'longer'", "more than 4 characters"},
+	"whole_row":      {"", "t::text FROM t", "ALTER TABLE t ADD x int", "whole rows"},
+	"arrays":         {withArrays, "a || c, a && '{a}', ms[1], doc -> 'a' FROM t", "UPDATE t SET a = '[0:0]={a}'", ""},
+	"array_type":     {withArrays, "a FROM t", "ALTER TABLE t ALTER a TYPE text[]", `column "a"`},
+	"array_function": {withArrays, "cardinality(a) FROM t", function("cardinality(varchar[])", "int"), "@.cardinality"},
+	"array_labels":   {withArrays, "max(ms) FROM t", "ALTER TYPE mood ADD VALUE 'new'", "labels of the enum"},
 	"generated_type": {withThird, "g FROM t", "ALTER TABLE t ALTER g TYPE numeric(9, 4)", `column "g"`},
 }
 
@@ -128,6 +135,7 @@ func TestAssumptions(t *testing.T) {
 			newTenant(t, db, name, m.setUp).migrate(m)
 		})
 	}
+	t.Run("passed_on", func(t *testing.T) { newTenant(t, db, "passed_on", withArrays).acceptPassedOn() })
 	for name, c := range refusedQueries {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -176,6 +184,19 @@ func (u tenant) plan(query string) (connector.Spec, error) {
 	login["catalog.interval"] = "50 ms"
 	spec := connector.Spec{Topics: o.GetSource().Connector.Topics, Properties: login, SQL: o, Owner: connector.Owner{JobName: u.name}}
 	return spec, pgsource.Connector{}.Probe(u.t.Context(), spec, &connector.Env{})
+}
+
+// acceptPassedOn gives the source arrays and json as a plan of release 0.4.0 has them (rule Q55).
+func (u tenant) acceptPassedOn() {
+	spec, err := u.plan("a, ms, doc FROM t")
+	require.NoError(u.t, err)
+	for i, name := range []string{"character varying(3)[]", u.own("@.mood[]"), "json"} {
+		c := spec.SQL.GetSource().Relations[0].Columns[1+i]
+		c.Type = &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: name, Modifier: c.Type.Modifier, Collation: c.Type.Collation}
+	}
+	if err := (pgsource.Connector{}).Probe(u.t.Context(), spec, &connector.Env{}); err != nil {
+		u.t.Errorf("got %v, want the source to accept the plan", err)
+	}
 }
 
 func (u tenant) migrate(m migration) {
