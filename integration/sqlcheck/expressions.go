@@ -34,7 +34,7 @@ var templates = map[string][]string{
 	"n": {"(@n + @k)", "(@n * 2)", "(@n - @n)", "round(@n, 1)", "(@k)::numeric", "(@n / 4)"},
 	"s": {"upper(@s)", "(@s || @s)", "left(@s, 1)", "(@k)::text", "(@n)::text", "(@j ->> 'a')", "(@c)::text", "(@s)::varchar(1)", "(@e)::text",
 		"array_to_string(@a, '-')", "((@l)[2])", "ROW(@k, @l)::text", "json_build_object('a', @a, 'b', ROW(@s))::text"},
-	"b": {"@?", "@?", "(@k = ANY (@a))", "(@s <> ALL (@l))", "(@a && @a)", "(@l @> @l)"},
+	"b": {"@?", "@?", "(@k = ANY ((@a)::integer[]))", "(@s <> ALL ((@l)::text[]))", "(@a && @a)", "(@l @> @l)"},
 	"f": {"(- @f)", "(@k)::float8"},
 	"d": {"(@d)::date", "date_trunc('month', @d)", "(@d + interval '1 day')"},
 	"a": {"ARRAY[(@k % 3)::integer, 2]", "((@a)[2:])", "array_replace(@a, 1, NULL)"},
@@ -42,7 +42,7 @@ var templates = map[string][]string{
 	"j": {"(@j -> 'a')"},
 }
 
-var placeholder = regexp.MustCompile(`@.`)
+var placeholder = regexp.MustCompile(`@[a-z?]`)
 
 func (g *Generator) expand(template string, scope []term, depth int) string {
 	return placeholder.ReplaceAllStringFunc(template, func(p string) string {
