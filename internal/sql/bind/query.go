@@ -27,6 +27,8 @@ type query struct {
 	unsortable error
 	// sorted is set if PostgreSQL emits the rows in the order of an ORDER BY, of this query or of a subquery.
 	sorted bool
+	// materialized is set for a view that the script maintains. The views of its database read its query too, and not its table.
+	materialized bool
 }
 
 // withQuery is an element of the list of visible WITH queries.

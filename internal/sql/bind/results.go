@@ -111,6 +111,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 		return err
 	}
 	q.node.AddReader()
+	q.materialized = true
 	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location})
 }
 

@@ -163,7 +163,7 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 		return nil, err
 	}
 	name := b.qualify(v.Schemaname, v.Relname)
-	if q := b.views[name]; q != nil && env.server == nil {
+	if q := b.views[name]; q != nil && (env.server == nil || env.server == b.home && q.materialized) {
 		q.node.AddReader()
 		return q.relation(name), nil
 	}
