@@ -1,7 +1,6 @@
 package sqlcheck_test
 
 import (
-	"cmp"
 	"fmt"
 	"testing"
 	"time"
@@ -17,14 +16,18 @@ func TestClock_EqualsPostgreSQL(t *testing.T) {
 		all = append(all, d.compare(uint64(i), asView(query), storedClock.Replace(query)))
 	}
 	for step := range 10 {
-		now := time.Date(2024, time.March, 29, 11*step, 0, 0, 0, time.UTC)
-		d.run(fmt.Sprintf("UPDATE clock SET now = '%s'; UPDATE a SET at = at + '2 days' WHERE id = %d; DELETE FROM b WHERE id = %[2]d", now.Format(time.RFC3339), 2*step))
-		changes := d.changes()
-		for _, c := range all {
-			if c.job != nil {
-				c.job.Now = now
-				c.report(now.String(), cmp.Or(c.feed(changes), c.check()))
-			}
+		d.followAt(time.Date(2024, time.March, 29, 11*step, 0, 0, 0, time.UTC), all,
+			fmt.Sprintf("UPDATE a SET at = at + '2 days' WHERE id = %d; DELETE FROM b WHERE id = %[1]d", 2*step))
+	}
+}
+
+// followAt runs a transaction, sets the clocks of both systems, and compares all jobs.
+func (d *database) followAt(now time.Time, all []*comparison, transaction string) {
+	d.run(transaction + "; UPDATE clock SET now = '" + now.Format(time.RFC3339) + "'")
+	for _, c := range all {
+		if c.job != nil {
+			c.job.Now = now
 		}
 	}
+	d.follow(now.String(), all, nil)
 }

@@ -48,6 +48,11 @@ func startDatabase(t *testing.T) *database {
 	opened, err := pgcatalog.Open(t.Context(), d.properties, &connector.Env{})
 	require.NoError(t, err)
 	t.Cleanup(opened.Close)
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("to repeat this run, pass -sql.seed=%d", *firstSeed)
+		}
+	})
 	d.catalog.Database = opened
 	d.conn, err = pgconn.Connect(t.Context(), server.URL()+"?sslmode=disable&password="+postgrestest.Password)
 	require.NoError(t, err)

@@ -63,6 +63,8 @@ func (g *Generator) from(tables, depth int) source {
 
 func (g *Generator) item(tables, depth int) source {
 	switch {
+	case g.RowFunctions && g.chance(22):
+		return g.expanded(g.item(tables, depth))
 	case g.nests(10):
 		return g.lateral(g.item(tables, 0))
 	case depth > 0 && g.chance(35):

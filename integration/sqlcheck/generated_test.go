@@ -1,17 +1,16 @@
 package sqlcheck_test
 
 import (
-	"errors"
 	"flag"
 	"fmt"
+	"regexp"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/sqlcheck"
-	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 )
 
 var (
-	firstSeed  = flag.Uint64("sql.seed", 1, "the seed of the first schema")
+	firstSeed  = flag.Uint64("sql.seed", sqlcheck.DefaultSeed(), "the seed of the first schema")
 	queryCount = flag.Uint64("sql.queries", 500, "the number of generated queries")
 )
 
@@ -67,18 +66,24 @@ func (d *database) runSeed(seed uint64, subqueries, windows bool) (all []*compar
 	return all
 }
 
-// withinLimits returns a query. A few in a thousand have subqueries that are too large as joins, so it tries a second one.
+// beyondLimits matches the refusals of the few generated queries that are too large as joins, or that read the clock in a way that needs
+// the database.
+var beyondLimits = regexp.MustCompile(`too large once|plan of a query may have|inputs all end|every tick`)
+
+// withinLimits returns a query. After three refusals it returns any, so that a test fails if refusals are common.
 func (d *database) withinLimits(g *sqlcheck.Generator) string {
-	query := g.Query()
-	if !g.Subqueries {
-		return query
+	for range 3 {
+		query := g.Query()
+		if !g.Subqueries && !g.Clock {
+			return query
+		}
+		_, err := d.compile(asView(query))
+		if err == nil || !beyondLimits.MatchString(err.Error()) {
+			return query
+		}
+		d.t.Log(err)
 	}
-	_, err := d.compile(query)
-	if r, ok := errors.AsType[*refusal.Error](err); ok && r.Code == "54001" {
-		d.t.Log(r.Message)
-		return g.Query()
-	}
-	return query
+	return g.Query()
 }
 
 func transactions(g *sqlcheck.Generator) (all []string) {

@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
+	"github.com/holdfast-io/holdfast/integration/sqlcheck"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -30,4 +32,25 @@ func TestRowFunctions_AnExplosionHoldsTheResult(t *testing.T) {
 	}
 	d.run("UPDATE a SET k = 2 WHERE id = 1")
 	d.follow("after the explosion", []*comparison{c}, nil)
+}
+
+// The clock starts before a date that the tables have, and passes it.
+func TestRowFunctions_GeneratedWithTheClock(t *testing.T) {
+	d := startDatabase(t)
+	fixed := strings.NewReplacer("now()", "clock()", "current_date", "clock()::date")
+	for n := range max(1, *queryCount/queriesPerSchema/4) {
+		g := sqlcheck.New(*firstSeed + n)
+		g.RowFunctions = true
+		g.Clock = true
+		g.Subqueries = (*firstSeed+n)%2 == 0
+		d.reset(g.Schema()+"; CREATE TABLE clock AS SELECT now(); CREATE FUNCTION clock() RETURNS timestamptz STABLE LANGUAGE sql AS 'TABLE clock'", g.Tables()...)
+		var all []*comparison
+		for i := range uint64(queriesPerSchema) {
+			query := d.withinLimits(g)
+			all = append(all, d.compare(i, asView(query), fixed.Replace(query)))
+		}
+		for step, transaction := range transactions(g) {
+			d.followAt(time.Date(2024, time.February, 27, 13*step, 0, 0, 0, time.UTC), all, transaction)
+		}
+	}
 }

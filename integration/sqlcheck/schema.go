@@ -17,6 +17,8 @@ type Generator struct {
 	Subqueries bool
 	// Windows lets queries have all window functions, and the aggregates that depend on order.
 	Windows bool
+	// RowFunctions lets queries call functions that return rows, and Clock lets them read now() and current_date.
+	RowFunctions, Clock bool
 
 	random  *rand.Rand
 	tables  []table

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"os"
 	"slices"
 	"time"
 )
@@ -282,6 +283,7 @@ var releaseGroups = []group{
 		name: "postgres", tier: release, packages: list("integration/e2e/operating"), variant: true, goTest: newestPostgres,
 		flags: list("-histories=100", "-seed=200", "-parallel=6"), needs: list("programs"), limit: longRun,
 	},
+	{name: "sql", tier: release, packages: list("integration/sqlcheck"), tests: "^TestLogic_", variant: true, flags: logicFlags(), needs: list("postgres"), limit: longRun},
 	{
 		name: "sql", tier: release, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
 		flags: list("-sql.queries=100"), needs: list("programs", "postgres"), limit: longRun,
@@ -342,4 +344,12 @@ var manualGroups = []group{
 	},
 	// These need the public test files of each format; see internal/rows/DESIGN.md.
 	{name: "public-files", tier: manual, packages: list("internal/rows/..."), tests: "^TestPublic_", needs: list("formats")},
+}
+
+// logicFlags names the folder with the files of sqllogictest, if the caller has given one. Those files are not part of the project.
+func logicFlags() []string {
+	if folder := os.Getenv("HOLDFAST_TEST_SQLLOGIC"); folder != "" {
+		return list("-sql.logic=" + folder)
+	}
+	return nil
 }

@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("sql.seed", 1, "the seed of the first schema")
+	firstSeed  = flag.Uint64("sql.seed", sqlcheck.DefaultSeed(), "the seed of the first schema")
 	queryCount = flag.Int("sql.queries", 3, "the number of generated queries")
 )
 

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -13,6 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
+
+var hungrySeed = flag.Uint64("sql.memory-seed", 1, "the seed of the first query that needs much memory")
 
 // hungryShapes are queries over `input`, which has a number n, a group k and a long text s. `{...}` is repeated, with a number for #.
 var hungryShapes = []string{
@@ -73,9 +76,9 @@ func TestMemory_NoQueryEndsASmallNode(t *testing.T) {
 	r.outlive("wide", expand("SELECT {repeat('x', 16000000 - n - #) AS c#} FROM numbers", 100), 1)
 	r.outlive("paths", `SELECT max(length(v)) FROM (
 		SELECT string_agg(lpad(n::text, 110), ' > ') OVER (PARTITION BY n % 8 ORDER BY n) AS v FROM numbers WHERE n <= 16000) q`, 4)
-	for seed := *firstSeed; seed < *firstSeed+uint64(*queryCount); seed++ {
+	for seed := *hungrySeed; seed < *hungrySeed+uint64(*queryCount); seed++ {
 		query, parallelism := hungryQuery(seed, "numbers", fmt.Sprintf(`read_csv('%s', "source.monitor-interval" => '1 h')`, file))
-		t.Logf("-sql.seed=%d, parallelism %d: %.300s", seed, parallelism, query)
+		t.Logf("-sql.memory-seed=%d, parallelism %d: %.300s", seed, parallelism, query)
 		r.outlive(fmt.Sprint("hungry", seed), query, parallelism)
 	}
 	if d := r.cluster.MustDescribe("totals"); d.Summary.Restarts > 0 {
