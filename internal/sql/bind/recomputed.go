@@ -161,6 +161,8 @@ func (b *binder) watchable(t *catalog.Table) (_ *planv1.Relation, obstacle strin
 	switch {
 	case t.Unfollowable != "" || b.home.options["slot.name"] != "":
 		return nil, fmt.Sprintf("the changes of %q cannot be followed", t.Name)
+	case len(t.Children) > 0:
+		return nil, fmt.Sprintf("other tables inherit from %q", t.Name)
 	case t.LacksIdentity:
 		return nil, fmt.Sprintf("the table %q has no primary key", t.Name)
 	}
