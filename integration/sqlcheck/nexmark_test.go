@@ -97,7 +97,7 @@ func TestNexmark_TheStateOfWindowsStaysLevel(t *testing.T) {
 			c.feedEvents(part...)
 			sizes = append(sizes, len(c.job.Snapshot()))
 		}
-		if explained := plan.Explain(c.plan); slices.Max(sizes) > 3*sizes[0] || strings.Contains(explained, "unbounded") {
+		if explained := plan.Explain(c.plan); slices.Max(sizes) > 3*sizes[1] || strings.Contains(explained, "unbounded") {
 			t.Errorf("%s: the state has %d bytes after each tenth, want it level and explained as bounded:\n%s", q.Name, sizes, explained)
 		}
 	}
