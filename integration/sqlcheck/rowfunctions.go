@@ -9,6 +9,7 @@ import (
 var rowCalls = [][2]string{
 	{"generate_series(0, @k % 4)", "k"}, {"generate_series(@k % 5, @k % 2, -2)", "k"}, {"generate_series(0.5, @k % 3, 0.50)", "n"},
 	{"string_to_table(left(@s, 4), left(@s, 1), 'b')", "s"}, {"regexp_split_to_table(left(@s, 3) || ' 1', '[b ]')", "s"},
+	{"unnest(ARRAY[@n, @n])", "n"}, {"unnest(string_to_array(left(@s, 3), NULL))", "s"},
 	{"jsonb_array_elements_text(jsonb_build_array(@k, @s))", "s"}, {"jsonb_array_elements(jsonb_build_array(@j, @k))", "j"},
 }
 

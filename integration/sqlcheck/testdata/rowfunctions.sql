@@ -30,3 +30,13 @@ SELECT id, e ->> 's' AS s, e.value FROM a, jsonb_array_elements(jsonb_build_arra
 SELECT id, jsonb_array_elements_text(jsonb_build_array(k, s, '{"a": "\n"}'::jsonb)) FROM a;
 SELECT id, e.*, t.value AS text FROM a, jsonb_each(jsonb_build_object(s, k, 'v', v)) e JOIN jsonb_each_text(jsonb_build_object(s, n)) t USING (key);
 SELECT id, jsonb_object_keys(CASE WHEN id > 1 THEN jsonb_build_object(s, 1) ELSE '[]' END) FROM a;
+SELECT id, u.* FROM a LEFT JOIN unnest(string_to_array(v, NULL), ARRAY[[k, 1], [id, 2]]) WITH ORDINALITY u (letter, number) ON true;
+SELECT unnest(array_agg(v)) AS v, count(*) FROM a GROUP BY k;
+SELECT id, ARRAY(SELECT unnest(ARRAY[9, k, id]) + 1) AS plus, ARRAY(SELECT x FROM unnest(ARRAY[s, 'b', 'a']) x WHERE x <> '2') AS kept FROM a;
+SELECT id, (SELECT string_agg(x, ',') FROM unnest(ARRAY['z', s, 'a']) x) FROM a;
+SELECT id, array_agg(x) AS xs, array_agg(-x) AS ys FROM a, unnest(ARRAY[9, k, id]) x WHERE id = 3 GROUP BY id;
+SELECT id, g.* FROM a, generate_subscripts('[2:3][5:7]={{1,2,3},{4,5,6}}'::int[], k, id > 2) WITH ORDINALITY g;
+SELECT id, regexp_matches(s || ' a1 B', '([a-z])([0-9]*)', 'gi') AS every, regexp_matches(s, '[0-9]') AS first FROM a;
+SELECT id, f FROM a, json_array_elements(json_build_array(json_build_array(j, s))) e, json_array_elements_text(e) f;
+SELECT id, e.* FROM a, json_each(j) e WHERE json_typeof(j) = 'object';
+SELECT id, (SELECT json_agg(key || value) FROM json_each_text(json_build_object('b', j, 'a', s, 'b', k))) FROM a;

@@ -76,7 +76,7 @@ func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err err
 		a.call.Order = append(a.call.Order, &planv1.SortKey{Column: uint32(logical.Intern(&parts, e)), Type: e.Type})
 	}
 	if len(a.call.Order) == 0 && call.Over == nil {
-		a.call.Order = keysAmong(&parts, s.from.order, s.from.node)
+		a.call.Order = keysAmong(&parts, s.from.listOrder(), s.from.node)
 	}
 	a.argument = expr.Element(parts)
 	return a, cmp.Or(err, checkOwnOrder(&planv1.Top{Order: a.call.Order}, s.from.sorted && call.Over == nil, name, call.Location),

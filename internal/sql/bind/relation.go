@@ -25,7 +25,7 @@ type relation struct {
 	// table is set if the relation is one table.
 	table     *foreignTable
 	wholeRows map[tableName]wholeRow
-	// positions has the ordinality of each such function.
+	// positions has the ordinality of each function that returns rows.
 	positions []*planv1.Expr
 	// lookup is the call, if the relation is lookup(t).
 	lookup *ast.FuncCall
@@ -102,9 +102,6 @@ func (r *relation) qualified(ref *ast.ColumnRef) ([]field, error) {
 }
 
 func (r *relation) find(ref *ast.ColumnRef) (field, error) {
-	if f, ok := r.functionValue(ref); ok {
-		return f, nil
-	}
 	fields, err := r.qualified(ref)
 	if err != nil {
 		return field{}, err

@@ -55,7 +55,7 @@ func (b *binder) rowFunctions(env environment, f *ast.RangeFunction) (*relation,
 func (s scope) fromCalls(item []*ast.Node) ([]*planv1.Expr, error) {
 	call, offset := item[0].GetFuncCall(), locate(item[0])
 	if err := cmp.Or(
-		forbid(call == nil, offset, "an expression in FROM", "write (SELECT expression)"),
+		forbid(call == nil, offset, "an expression in FROM", "write LATERAL (SELECT expression)"),
 		forbid(!expr.IsRowFunction(builtinName(call)), offset, "the function "+builtinName(call)+" in FROM",
 			"FROM takes generate_series, unnest, the functions that split JSON and text, and "+strings.Join(tableFunctions, ", ")),
 		forbid(len(item) > 1 && item[1].GetList() != nil, offset, "a column definition list", ""),
@@ -174,12 +174,7 @@ func (s *selection) project(q *query, targets []*planv1.Expr, unordered bool) {
 	q.node = n.Select(targets)
 }
 
-// functionValue returns the only column of a function in FROM, if a reference names that function and no column.
-func (r *relation) functionValue(ref *ast.ColumnRef) (field, bool) {
-	for _, t := range r.tables {
-		if len(t.fields) == 1 && t.fields[0].isRow && slices.Equal(words(ref.Fields), []string{t.name.name}) {
-			return t.fields[0], !slices.Contains(fieldNames(r.fields), t.name.name)
-		}
-	}
-	return field{}, false
+// listOrder returns the order that a list without ORDER BY takes from a relation.
+func (r *relation) listOrder() []*planv1.SortKey {
+	return slices.Concat(r.order, logical.Map(r.positions, func(e *planv1.Expr) *planv1.SortKey { return &planv1.SortKey{Column: e.GetColumn(), Type: e.Type} }))
 }

@@ -61,6 +61,9 @@ func (s scope) wholeRow(ref *ast.ColumnRef, missing error) (*planv1.Expr, error)
 		s.selection.mention(f, ref.Location)
 		return f.value
 	})
+	if len(fields) == 1 && fields[0].isRow {
+		return values[0], nil
+	}
 	e, err := s.scalar.Record(fieldNames(fields), values, ref.Location)
 	if err := cmp.Or(err, s.spend(len(fields))); err != nil {
 		return nil, err

@@ -108,8 +108,12 @@ func listing(use patternUse, f func(c *call, re *regexp.Regexp, s string) (value
 	}
 }
 
-var regexpGroups = listing(patternUse{extent: true, groups: true}, func(c *call, re *regexp.Regexp, s string) (_ value.Value, err error) {
-	match := re.FindStringSubmatchIndex(s)
+var regexpGroups = listing(patternUse{extent: true, groups: true}, func(c *call, re *regexp.Regexp, s string) (value.Value, error) {
+	return c.groupList(re, s, re.FindStringSubmatchIndex(s))
+})
+
+// groupList returns the groups of a match as an array, or NULL if there is no match.
+func (c *call) groupList(re *regexp.Regexp, s string, match []int) (_ value.Value, err error) {
 	var b value.ArrayBuilder
 	for n := min(re.NumSubexp(), 1); n <= re.NumSubexp() && err == nil; n++ {
 		err = b.Add(group(s, match, n))
@@ -118,7 +122,7 @@ var regexpGroups = listing(patternUse{extent: true, groups: true}, func(c *call,
 		return null, err
 	}
 	return b.List(c.result)
-})
+}
 
 var regexpSplit = listing(patternUse{extent: true, repeated: true}, func(c *call, re *regexp.Regexp, s string) (value.Value, error) {
 	const cut = "\x00" // no text has this byte

@@ -15,13 +15,21 @@ import (
 // rowFunctions has the functions that return rows. A call gives one column: that of jsonb_each has the values, and [RowColumns] adds the keys.
 var rowFunctions = []function{
 	{700, "generate_series", each("int4 int8 numeric", "T T T?: T") + ", " + each(timestamps, "T T interval: T"), 0, rowsOf(series)},
+	{701, "unnest", "array: element", total | nullable, rowsOf(elementRows)},
+	{702, "generate_subscripts", "array int4 bool?: int4", total, rowsOf(subscriptRows)},
 	{703, "string_to_table", "text text text?: text", total | needsFirst | nullable | equates, rowsOf(splitRows)},
 	{704, "regexp_split_to_table", "text text text?: text", total | equates, rowsOf(regexpSplitRows)},
+	{705, "regexp_matches", "text text text?: text[]", total | equates, rowsOf(matchRows)},
 	{710, "jsonb_array_elements", "jsonb: jsonb", 0, rowsOf(memberRows('[', false))},
 	{711, "jsonb_array_elements_text", "jsonb: text", nullable, rowsOf(memberRows('[', false))},
 	{712, "jsonb_object_keys", "jsonb: text", 0, rowsOf(memberRows('{', true))},
 	{713, "jsonb_each", "jsonb: jsonb", 0, rowsOf(memberRows('{', false))},
 	{714, "jsonb_each_text", "jsonb: text", nullable, rowsOf(memberRows('{', false))},
+	{720, "json_array_elements", "json: json", 0, rowsOf(memberRows('[', false))},
+	{721, "json_array_elements_text", "json: text", nullable, rowsOf(memberRows('[', false))},
+	{722, "json_object_keys", "json: text", 0, rowsOf(memberRows('{', true))},
+	{723, "json_each", "json: json", 0, rowsOf(memberRows('{', false))},
+	{724, "json_each_text", "json: text", nullable, rowsOf(memberRows('{', false))},
 }
 
 // maxRows limits the results of one call. It is part of the functions' meaning, because a retraction must fail as its row did.
@@ -103,6 +111,32 @@ func (c *call) allRows(args value.Row) (all []value.Value, err error) {
 	return all, err
 }
 
+func elementRows(*call) (rowGenerator, error) {
+	return func(args value.Row, add func(value.Value) error) error {
+		for v := range args[0].Elements {
+			if err := add(v); err != nil {
+				return err
+			}
+		}
+		return nil
+	}, nil
+}
+
+func subscriptRows(*call) (rowGenerator, error) {
+	return func(args value.Row, add func(value.Value) error) error {
+		all, n := args[0].Dimensions(), int(args[1].Int())
+		if n < 1 || n > len(all) {
+			return nil
+		}
+		first := int64(all[n-1].Lower)
+		last := first + int64(all[n-1].Length) - 1
+		if len(args) > 2 && args[2].Bool() {
+			return integerSeries(value.Row{value.Int(last), value.Int(first), value.Int(-1)}, add)
+		}
+		return integerSeries(value.Row{value.Int(first), value.Int(last)}, add)
+	}, nil
+}
+
 func splitRows(*call) (rowGenerator, error) {
 	return func(args value.Row, add func(value.Value) error) error {
 		whole := args[0].Text()
@@ -156,19 +190,37 @@ func regexpSplitRows(c *call) (rowGenerator, error) {
 	}, cmp.Or(flagsErr, patternErr)
 }
 
+func matchRows(c *call) (rowGenerator, error) {
+	ignoreCase, global, flagsErr := c.flags(2, "cgi")
+	re, patternErr := c.pattern(ignoreCase, patternUse{extent: true, groups: true, repeated: global})
+	most := 1
+	if global {
+		most += maxRows
+	}
+	return func(args value.Row, add func(value.Value) error) error {
+		return c.eachMatch(re, args[0].Text(), most, func(match []int) error {
+			groups, err := c.groupList(re, args[0].Text(), match)
+			return cmp.Or(err, add(groups))
+		})
+	}, cmp.Or(flagsErr, patternErr)
+}
+
 // memberRows returns the members, or their keys, of a document that must begin with the given bracket.
 func memberRows(bracket byte, keys bool) func(*call) (rowGenerator, error) {
 	return func(c *call) (rowGenerator, error) {
 		return func(args value.Row, add func(value.Value) error) error {
-			j := document(args[0])
+			j := value.JSON(args[0].Text()).Trimmed()
 			if j[0] != bracket {
-				return wrongContainer(bracket, j)
+				return wrongContainer(bracket, value.JSONB(j))
+			}
+			if err := j.CheckEscapes(); err != nil && (bracket == '{' || c.result.Kind == text) { // elements as json stay as they were written
+				return err
 			}
 			for key, member := range j.Members {
 				if keys {
 					member = key
 				}
-				v, err := c.found(member)
+				v, err := c.found(value.JSONB(member))
 				if err := cmp.Or(err, add(v)); err != nil {
 					return err
 				}

@@ -34,7 +34,6 @@ var alternatives = []struct{ names, hint string }{
 	{"xmlagg", "write string_agg(x, ',' ORDER BY ...)"},
 	{"any_value", "use min or max"},
 	{"row_number rank dense_rank lag lead first_value last_value nth_value ntile percent_rank cume_dist", windowHint},
-	{"regexp_matches", "write (regexp_match(text, pattern))[1]"},
 	{"jsonb_set jsonb_insert", "use || with jsonb_build_object"},
 	{"jsonb_path_query jsonb_path_query_first jsonb_path_exists", "use ->, ->>, #>> or @>"},
 	{"overlaps", "write start1 < end2 AND start2 < end1"},
