@@ -1,0 +1,56 @@
+package sqlcheck_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+)
+
+// namesOnly is a catalog whose database computes nothing for the nodes, so that all their refusals show.
+type namesOnly struct{ *database }
+
+func (n namesOnly) Database(context.Context, map[string]string) (catalog.Database, error) {
+	return struct{ catalog.Database }{n.catalog}, nil
+}
+
+// Each case has a refused query, a part of its hint, and a query that follows the hint. That query must give PostgreSQL's answer to
+// the refused one, unless the hint has a tilde because it proposes another meaning.
+func TestHints_LeadToAnAnswer(t *testing.T) {
+	d := startWritten(t)
+	var all []*comparison
+	for _, text := range statements(t, "hints.sql") {
+		first, rewritten, _ := strings.Cut(text, "\n")
+		query, hint, _ := strings.Cut(first, " -- ")
+		hint, differs := strings.CutPrefix(hint, "~ ")
+		request := plan.Request{Text: asView(query), Database: d.properties, Catalog: namesOnly{d}}
+		_, err := plan.Compile(t.Context(), request)
+		if r, ok := errors.AsType[*refusal.Error](err); !ok || !strings.Contains(r.Hint, hint) {
+			t.Errorf("%s: got %v, want a refusal with that hint", first, err)
+		}
+		if differs {
+			query = rewritten
+		}
+		all = append(all, d.compare(0, asView(rewritten), query))
+	}
+	d.follow("hints.sql", all, statements(t, "changes.sql")[:2])
+}
+
+func TestHints_PartitionsWithoutAKey(t *testing.T) {
+	d := startDatabase(t)
+	d.reset("CREATE TABLE visits (id int, day date) PARTITION BY RANGE (day); CREATE TABLE rest PARTITION OF visits DEFAULT")
+	_, err := d.compile(asView("TABLE visits"))
+	_, option, _ := strings.Cut(fmt.Sprint(err), "only gets inserts, add ")
+	if option == "" || !strings.Contains(err.Error(), "add a primary key") || strings.Contains(err.Error(), "FULL") {
+		t.Fatalf("got %v, want only the remedies that work for partitions", err)
+	}
+	d.compare(0, strings.TrimSuffix(option, " to the script")+";"+asView("TABLE visits"), "TABLE visits")
+	d.run("ALTER TABLE visits ADD PRIMARY KEY (id, day)")
+	clear(d.catalog.tables)
+	d.compare(0, asView("TABLE visits"), "TABLE visits")
+}
