@@ -17,7 +17,7 @@ import (
 // started. A version with a longer allowed lateness must not reopen these windows, because the results would contain only the new
 // records.
 func (view *View) closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*holdfastv1.ClosedWindows) {
-	times := continuedTimes(j, c, feature.WindowDefinitions.Version())
+	times := continuedTimes(j, c, max(view.ClusterVersion(), feature.WindowDefinitions.Version()))
 	for _, o := range j.Spec.Operators {
 		if !ClosesByEventTime(o) && (!isJoinWithoutWindows(o) || !view.Has(feature.KeptJoins)) {
 			continue

@@ -72,6 +72,25 @@ func TestHoldsAtEnds_IncludesTheChainsBeforeAKeptWindow(t *testing.T) {
 	}
 }
 
+func TestClosedWindows_WaitForTimersThatDataTimeHasMadeDue(t *testing.T) {
+	timers := []*holdfastv1.StateDescriptor{{Name: "timers", Kind: holdfastv1.StateKind_STATE_KIND_TIMERS}}
+	window := &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW, Windows: &holdfastv1.WindowDefinition{SizeMs: 100}}
+	j := &internalv1.Job{
+		Spec:     &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "hold", States: timers}, {Uid: "window", Definition: window}}},
+		Vertices: []*internalv1.Vertex{{OperatorUid: "hold", Chain: []string{"hold", "window"}}},
+	}
+	c := &holdfastv1.Checkpoint{Acks: []*holdfastv1.SubtaskAck{{OperatorUid: "hold", Times: &holdfastv1.SubtaskCheckpointTimes{
+		WatermarkMs: new(int64(2000)), DataTimeMs: new(int64(1250)), PassedWatermarkMs: new(int64(2000)), PassedDataTimeMs: new(int64(600)),
+	}}}}
+	for version, want := range map[uint32]int64{12: 1250, MaxVersion: 600} {
+		view := &View{}
+		view.clusterVersion = version
+		if got := view.closedWindows(j, c)[0].ThroughMs; got != want {
+			t.Errorf("at version %d, windows are closed through %d, want %d", version, got, want)
+		}
+	}
+}
+
 // Rule U9.
 func TestMaxIdleLag_FilesWithATimePartitionNeedDataTime(t *testing.T) {
 	for partitions, want := range map[string]bool{"country": false, "country,hour()": true} {
