@@ -102,6 +102,7 @@ nav:
           - docs/reference/sql-modes.md
           - docs/reference/sql-operation.md
           - docs/reference/sql-functions.md
+          - docs/reference/sql-delegation.md
       - Connectors:
           - docs/reference/kafka.md
           - docs/reference/files.md

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -31,7 +32,8 @@ type comparison struct {
 func asView(query string) string { return "CREATE MATERIALIZED VIEW result AS " + query }
 
 func (d *database) compile(script string) (*plan.Script, error) {
-	return plan.Compile(d.t.Context(), plan.Request{Text: script, Database: d.properties, Catalog: d, Observe: d.checkPass})
+	everything := d.computer != nil && d.computer.everything
+	return plan.Compile(d.t.Context(), plan.Request{Text: script, Database: d.properties, Catalog: d, Observe: d.checkPass, DelegateEverything: everything})
 }
 
 func (d *database) checkPass(pass string, before, after *logical.Node) {
@@ -78,7 +80,7 @@ func (c *comparison) start(seed uint64) error {
 			return fmt.Errorf("the columns are %q, want %q", got, want)
 		}
 	}
-	c.job, err = relationaltest.New(c.plan, seed)
+	c.job, err = relationaltest.NewWith(c.plan, seed, relational.Options{Database: c.compute})
 	return err
 }
 
@@ -154,7 +156,7 @@ func (c *comparison) check() error {
 
 // isAboutData reports whether a value has caused an error. If several rows fail, the two systems may report different ones.
 func isAboutData(e *pgconn.PgError) bool {
-	return strings.HasPrefix(e.Code, "22") || e.Code == "21000" || strings.HasPrefix(e.Message, "cannot convert")
+	return strings.HasPrefix(e.Code, "22") || e.Code == "21000" || e.Code == "P0001" || strings.HasPrefix(e.Message, "cannot convert")
 }
 
 func compareRows(result *planv1.Result, got [][]*string, want [][][]byte) error {

@@ -21,11 +21,13 @@ import (
 
 // database is a real PostgreSQL whose triggers log all changes. It is also the planner's catalog.
 type database struct {
-	t          *testing.T
+	t          testing.TB
 	conn       *pgconn.PgConn
 	properties map[string]string
 	catalog    cachedCatalog
 	tables     []string
+	// computer is nil unless the database computes what the nodes cannot.
+	computer *computer
 }
 
 type cachedCatalog struct {
@@ -41,9 +43,14 @@ func (c cachedCatalog) Table(ctx context.Context, schema, name string) (_ *catal
 	return c.tables[key], err
 }
 
-func startDatabase(t *testing.T) *database {
-	server := postgrestest.StartLogical(t, "jit=off", "timezone=Europe/Berlin", "max_parallel_workers_per_gather=0")
-	d := &database{t: t, properties: map[string]string{"url": server.URL(), "password": "${env:HOLDFAST_SECRET_PG}"}}
+func startServer(t testing.TB) *postgrestest.Server {
+	return postgrestest.StartLogical(t, "jit=off", "timezone=Europe/Berlin", "max_parallel_workers_per_gather=0")
+}
+
+func startDatabase(t *testing.T) *database { return openDatabase(t, startServer(t).URL()) }
+
+func openDatabase(t testing.TB, url string) *database {
+	d := &database{t: t, properties: map[string]string{"url": url, "password": "${env:HOLDFAST_SECRET_PG}"}}
 	t.Setenv("HOLDFAST_SECRET_PG", postgrestest.Password)
 	opened, err := pgcatalog.Open(t.Context(), d.properties, &connector.Env{})
 	require.NoError(t, err)
@@ -54,13 +61,16 @@ func startDatabase(t *testing.T) *database {
 		}
 	})
 	d.catalog.Database = opened
-	d.conn, err = pgconn.Connect(t.Context(), server.URL()+"?sslmode=disable&password="+postgrestest.Password)
+	d.conn, err = pgconn.Connect(t.Context(), url+"?sslmode=disable&password="+postgrestest.Password)
 	require.NoError(t, err)
 	t.Cleanup(func() { d.conn.Close(context.Background()) })
 	return d
 }
 
 func (d *database) Database(context.Context, map[string]string) (catalog.Database, error) {
+	if d.computer != nil {
+		return computingCatalog{d.catalog, d.computer}, nil
+	}
 	return d.catalog, nil
 }
 
@@ -101,6 +111,10 @@ func (d *database) reset(schema string, tables ...string) {
 		d.run(strings.ReplaceAll(logging, "@", name))
 	}
 	d.tables = tables
+	if d.computer != nil {
+		clear(d.computer.names)
+		clear(d.computer.types)
+	}
 	d.catalog.tables = map[[2]string]*catalog.Table{}
 }
 

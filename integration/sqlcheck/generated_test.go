@@ -58,7 +58,9 @@ func (d *database) runSeed(seed uint64, subqueries, windows bool) (all []*compar
 			queries = append(queries, d.withinLimits(g), queries[0])
 			script += "; CREATE MATERIALIZED VIEW other AS " + queries[1] + "; CREATE MATERIALIZED VIEW again AS TABLE result"
 		case 2:
-			script = queries[0]
+			if d.computer == nil { // only the nodes sort a bare SELECT
+				script = queries[0]
+			}
 		}
 		all = append(all, d.compare(seed*queriesPerSchema+i, script, queries...))
 	}
@@ -72,6 +74,9 @@ var beyondLimits = regexp.MustCompile(`too large once|plan of a query may have|i
 
 // withinLimits returns a query. After three refusals it returns any, so that a test fails if refusals are common.
 func (d *database) withinLimits(g *sqlcheck.Generator) string {
+	if d.computer != nil {
+		return d.delegable(g)
+	}
 	for range 3 {
 		query := g.Query()
 		if !g.Subqueries && !g.Clock {

@@ -23,7 +23,7 @@ var (
 
 // readLogicFile returns the statements and queries of a sqllogictest file and of the files that it includes. It leaves out the
 // expected results, whatever is expected to fail, and all other directives.
-func readLogicFile(t *testing.T, path string) (all []string) {
+func readLogicFile(t testing.TB, path string) (all []string) {
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
 	for _, record := range blankLines.Split(commentLines.ReplaceAllString(string(text), ""), -1) {
@@ -33,7 +33,7 @@ func readLogicFile(t *testing.T, path string) (all []string) {
 	return all
 }
 
-func readRecord(t *testing.T, folder, record string) (all []string) {
+func readRecord(t testing.TB, folder, record string) (all []string) {
 	for record != "" {
 		var head string
 		head, record, _ = strings.Cut(record, "\n")

@@ -103,8 +103,9 @@ func TestWritten_HasTheOrderOfPostgreSQL(t *testing.T) {
 	}
 }
 
-func TestWritten_RefusedAsByPostgreSQL(t *testing.T) {
-	d := startWritten(t)
+func TestWritten_RefusedAsByPostgreSQL(t *testing.T) { startWritten(t).checkMistakes(t) }
+
+func (d *database) checkMistakes(t *testing.T) {
 	for _, query := range statements(t, "mistakes.sql") {
 		var want *pgconn.PgError
 		if _, err := d.try(query); !errors.As(err, &want) {

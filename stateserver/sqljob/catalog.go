@@ -37,15 +37,7 @@ func (c *jobCatalog) Database(ctx context.Context, properties map[string]string)
 
 // open connects to a database that the job may write or, unless `write` is set, read.
 func (c *jobCatalog) open(ctx context.Context, properties map[string]string, write bool) (*pgcatalog.Database, error) {
-	address, err := addressOf(properties)
-	if err != nil {
-		return nil, err
-	}
-	err = c.authorize(ctx, properties, []connector.Place{{URL: address.Place(), Write: true}})
-	if err != nil && !write {
-		err = c.authorize(ctx, properties, []connector.Place{{URL: address.Place()}})
-	}
-	if err != nil {
+	if err := c.authorizeDatabase(ctx, properties, write); err != nil {
 		return nil, err
 	}
 	key := fmt.Sprintf("%q", properties)
@@ -60,6 +52,18 @@ func (c *jobCatalog) open(ctx context.Context, properties map[string]string, wri
 		c.opened[key] = db
 	}
 	return db, err
+}
+
+func (c *jobCatalog) authorizeDatabase(ctx context.Context, properties map[string]string, write bool) error {
+	address, err := addressOf(properties)
+	if err != nil {
+		return err
+	}
+	err = c.authorize(ctx, properties, []connector.Place{{URL: address.Place(), Write: true}})
+	if err != nil && !write {
+		err = c.authorize(ctx, properties, []connector.Place{{URL: address.Place()}})
+	}
+	return err
 }
 
 func addressOf(properties map[string]string) (postgres.Database, error) {

@@ -41,6 +41,9 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 		for _, q := range o.GetSource().GetRecomputation().GetQueries() {
 			q.Reasons, q.Periodic = nil, ""
 		}
+		if d := o.GetDelegate(); d != nil {
+			d.Database = nil
+		}
 		if t := o.GetSource().GetEventTime(); t != nil {
 			t.OutOfOrdernessMs = 0
 		}

@@ -18,7 +18,8 @@ import (
 )
 
 const (
-	maxPairsKey = "sql.max-pairs"
+	maxPairsKey        = "sql.max-pairs"
+	delegateTimeoutKey = "sql.delegate.timeout"
 	// The settings with recoveryPrefix belong to one submission, and are not stored.
 	recoveryPrefix = "execution.state-recovery."
 	savepointKey   = recoveryPrefix + "path"
@@ -34,9 +35,10 @@ var defaultSettings = map[string]string{
 // jobSettings are the settings of a job.
 type jobSettings struct {
 	*job.Environment
-	options     relational.Options
-	recomputing connector.Recomputing
-	notes       []string
+	delegateTimeout time.Duration
+	options         relational.Options
+	recomputing     connector.Recomputing
+	notes           []string
 }
 
 // readSettings reads the settings of SET, and those that override them.
@@ -51,6 +53,9 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 		}
 	}
 	if s.recomputing, err = takeRecomputing(all); err != nil {
+		return s, err
+	}
+	if s.delegateTimeout, err = takeDelegateTimeout(all); err != nil {
 		return s, err
 	}
 	loaded := config.Load(config.Sources{Reader: config.ForProgram, Program: all})

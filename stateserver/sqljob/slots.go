@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcompute"
 )
 
 // slots are the slots that a node offers to one generation of a job. They suffice for all of its subtasks.
@@ -92,9 +93,10 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	cfg.WorkingCopyBytes = max(cfg.WorkingCopyBytes, given.CopyBytes)
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay
+	database := pgcompute.NewPool(ctx, s.node.Connectors().Env, given.delegateTimeout)
 	for _, o := range found.plan.GetOperators() {
 		cfg.OperatorUIDs = append(cfg.OperatorUIDs, o.GetUid())
-		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings}
+		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, Database: database}
 		if o.GetSource() == nil || relational.FromProgram(o) {
 			continue
 		}

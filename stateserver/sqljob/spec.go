@@ -43,7 +43,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 		if relational.Single(planned) {
 			r.OwnParallelism = append(r.OwnParallelism, o.Uid)
 		}
-		if err := cmp.Or(x.describeSource(ctx, planned, o), x.describeSink(ctx, planned, o)); err != nil {
+		if err := cmp.Or(x.describeSource(ctx, planned, o), x.describeSink(ctx, planned, o), x.authorizeDelegate(ctx, planned)); err != nil {
 			return nil, err
 		}
 	}

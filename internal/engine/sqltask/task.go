@@ -22,6 +22,8 @@ import (
 type Program struct {
 	Plan    *planv1.Plan
 	Options relational.Options
+	// Database may be nil if the plan delegates nothing.
+	Database Database
 	// Errors has the limits on skipped rows.
 	Errors config.RecordErrors
 }
@@ -33,7 +35,9 @@ func (p *Program) NewTask(rt *slot.Runtime) (_ slot.Task, err error) {
 		return nil, fmt.Errorf("the plan has no operator %q", rt.OperatorUID())
 	}
 	t := &task{Program: p, rt: rt, current: noRecord, fromProgram: relational.FromProgram(p.Plan.GetOperators()[head])}
-	if t.chain, err = relational.NewChain(p.Plan, head, t, p.Options); err != nil {
+	options := p.Options
+	options.Database = t.compute
+	if t.chain, err = relational.NewChain(p.Plan, head, t, options); err != nil {
 		return nil, err
 	}
 	t.account = rt.OpenAccount(budget.Queries)
@@ -68,6 +72,8 @@ type task struct {
 	stepped time.Time
 	// fromProgram is set if the chain begins with an input of a program's query.
 	fromProgram bool
+	// `unanswered` says why the chain waits for the database, or is empty.
+	unanswered string
 }
 
 // Collect implements slot.Task.
@@ -155,6 +161,9 @@ func (t *task) totals() (all []*holdfastv1.OperatorTotals) {
 		}
 		if counted.Waits {
 			counted.Held = t.waiting()
+		}
+		if t.unanswered != "" {
+			counted.Held = t.unanswered
 		}
 		if counted.Held != "" {
 			totals.Held = &holdfastv1.HeldOutput{Reason: counted.Held, Failing: strings.HasPrefix(counted.Held, tuple.FailingQuery)}

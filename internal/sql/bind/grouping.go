@@ -20,6 +20,8 @@ type aggregate struct {
 	argument *planv1.Expr
 	// origins has the expressions from which the result takes its collation.
 	origins []*planv1.Expr
+	// finish is set if the database computes the result from the value of the call.
+	finish func(*planv1.Expr) *planv1.Expr
 	// For grouping(), call is nil, and these are its arguments and its position.
 	grouping []*planv1.Expr
 	offset   int32
@@ -29,12 +31,16 @@ func (s scope) aggregate(name string, call *ast.FuncCall) (*planv1.Expr, error) 
 	if s.selection == nil || s.clause == "FILTER" {
 		return nil, refusal.At(call.Location, groupingError, "aggregate functions are not allowed in %s", s.clause)
 	}
-	a, err := s.plain("the argument of an aggregate").bindAggregate(name, call)
+	a, err := s.plain("the argument of an aggregate").groupAggregate(name, call)
 	if err != nil {
 		return nil, err
 	}
 	i := s.selection.addAggregate(a)
-	return inheritCollate(expr.Column(s.from.node.Width()+i, a.call.Type), a.origins...), checkWidth(i+1, call.Location)
+	e := expr.Column(s.from.node.Width()+i, a.call.Type)
+	if a.finish != nil {
+		e = a.finish(e)
+	}
+	return inheritCollate(e, a.origins...), checkWidth(i+1, call.Location)
 }
 
 // addAggregate returns the position of an aggregate, and adds the aggregate if it is new.

@@ -93,7 +93,7 @@ func (s *selection) distinctOn(order []*planv1.SortKey) (*planv1.Top, error) {
 		if i < len(top.Partition) {
 			return nil, refusal.At(offset, badReference, "SELECT DISTINCT ON expressions must match initial ORDER BY expressions")
 		}
-		if err := s.scalar.CheckOrder(key.Type, scalar.Offset(s.stmt.SortClause[i].GetSortBy().Node)); err != nil {
+		if err := s.checkRankable(key.Type, scalar.Offset(s.stmt.SortClause[i].GetSortBy().Node)); err != nil {
 			return nil, err
 		}
 		top.Order = append(top.Order, key)
@@ -141,7 +141,10 @@ func (s *selection) limit(q *query, byRank bool) error {
 		s.lastRank.Limit = top.Limit
 	}
 	q.node = logical.New(logical.Top{Top: top}, q.node)
-	return cmp.Or(q.unsortable, checkOwnOrder(top, q.sorted, "LIMIT or OFFSET", scalar.Offset(cmp.Or(s.stmt.LimitCount, s.stmt.LimitOffset))))
+	for i, key := range q.order {
+		err = cmp.Or(err, s.checkRankable(key.Type, scalar.Offset(s.stmt.SortClause[i])))
+	}
+	return cmp.Or(err, checkOwnOrder(top, q.sorted, "LIMIT or OFFSET", scalar.Offset(cmp.Or(s.stmt.LimitCount, s.stmt.LimitOffset))))
 }
 
 // rowCount evaluates the argument of LIMIT or OFFSET. A negative number is refused with the given code.

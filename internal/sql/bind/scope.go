@@ -72,6 +72,9 @@ func (s scope) bind(n *ast.Node) (*planv1.Expr, error) {
 	if s.env.server != nil {
 		inner.Enum = s.enumsOf(s.env.server)
 	}
+	if s.delegates() {
+		inner.FallBack = s.fallBack
+	}
 	e, err := inner.Bind(n)
 	if err != nil {
 		return nil, err
@@ -210,10 +213,13 @@ func (s scope) resolveCall(call *ast.FuncCall) (*planv1.Expr, error) {
 		return nil, s.noteRowCall(call)
 	case scalar.IsAggregate(name):
 		return s.ownedAggregate(name, call)
-	case s.env.server != nil || scalar.IsFunction(name):
-		return nil, nil
-	case s.functions[written] != nil:
+	case s.env.server == nil && s.functions[written] != nil:
 		return s.callFunction(s.functions[written], call)
+	case expr.IsFunction(name):
+		return nil, nil
+	}
+	if e, found, err := s.databaseCall(name, call); found || err != nil || s.env.server != nil || scalar.IsFunction(name) {
+		return e, err
 	}
 	if r := unknown(call.Location, undefinedFunction, "function", written, slices.Sorted(maps.Keys(s.functions))); r.Hint != "" {
 		return nil, r

@@ -34,6 +34,8 @@ type Request struct {
 	Program *Program
 	// Observe lets tests watch the planner. It may be nil.
 	Observe logical.Observer
+	// DelegateEverything lets tests give the database all that it can compute.
+	DelegateEverything bool
 	// Mode overrides the script's ModeSetting, unless it is empty.
 	Mode string
 	// Reasons comes from [Survey]. The database recomputes those views.
@@ -52,6 +54,7 @@ type Script struct {
 	Warnings []string
 	// Subqueries has the subqueries that the placeholders in Outputs stand for.
 	Subqueries logical.Subqueries
+	Delegation logical.Delegation
 	// NowOffset is the position of a now(), for refusals.
 	NowOffset int32
 }
@@ -66,6 +69,8 @@ type binder struct {
 	script  Script
 	// scalar binds what refers to no column.
 	scalar scalar.Binder
+	// delegator is nil unless the database of `home` computes.
+	delegator *delegator
 
 	// home is the server of Request.Database, or nil.
 	home      *server
@@ -155,7 +160,9 @@ func (b *binder) openSession() (err error) {
 		proto.Merge(b.script.Session, b.home.database.Info().Session)
 		b.scalar.Enum = b.enumsOf(b.home)
 	}
-	b.scalar.Session, err = value.NewSession(b.script.Session)
+	if b.scalar.Session, err = value.NewSession(b.script.Session); err == nil {
+		b.openDelegation()
+	}
 	return err
 }
 
@@ -250,6 +257,7 @@ func (b *binder) setTimeZone(zone string) (err error) {
 	if b.scalar.Session, err = value.NewSession(b.script.Session); err != nil {
 		return refusal.At(b.offset, badParameter, "%v", err)
 	}
+	b.openDelegation()
 	return nil
 }
 

@@ -105,7 +105,7 @@ func refuseRowSubquery(e *ast.A_Expr) error {
 
 // computedRows moves the rows of VALUES that have subqueries, parameters or now() into projections.
 func computedRows(rows [][]*planv1.Expr) *logical.Node {
-	varies := func(e *planv1.Expr) bool { return expr.ParameterOf(e) >= 0 || expr.IsNow(e) }
+	varies := func(e *planv1.Expr) bool { return expr.ParameterOf(e) >= 0 || expr.IsNow(e) || expr.IsDelegated(e) }
 	var constants logical.Values
 	var parts []*logical.Node
 	for _, row := range rows {

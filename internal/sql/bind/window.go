@@ -104,7 +104,7 @@ func (s scope) bindWindow(d *ast.WindowDef, named []*ast.Node) (*window, error) 
 			return nil, err
 		}
 		key, err := sortKey(by, logical.Intern(&s.selection.windowInputs, e), e.Type)
-		if err := cmp.Or(err, s.scalar.CheckOrder(e.Type, scalar.Offset(by.Node))); err != nil {
+		if err := cmp.Or(err, s.checkRankable(e.Type, scalar.Offset(by.Node))); err != nil {
 			return nil, err
 		}
 		w.top.Order = append(w.top.Order, key)

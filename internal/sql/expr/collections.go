@@ -15,7 +15,7 @@ const elementNumber = 64
 // collectors computes the aggregates that need all their elements in order. Each gets at least one element.
 var collectors = map[uint32]func(*planv1.AggregateCall, []unpacked) (value.Value, error){
 	917: joinTexts, 918: joinArray, 919: joinObject, 920: continuousPercentile, 921: discretePercentile, 922: mostFrequent,
-	pickNumber: elementAt, 924: collectElements, 925: collectArrays, 926: joinDocuments, 927: joinMembers,
+	pickNumber: elementAt, 924: collectElements, 925: collectArrays, 926: joinDocuments, 927: joinMembers, packedGroupNumber: packGroup,
 }
 
 // IsCollection reports whether an aggregate has no accumulator, and is computed by Collect.

@@ -59,6 +59,8 @@ func formatCall(e *planv1.Expr, args []string) string {
 	name := Name(e)
 	word := cmp.Or(keywords[name], strings.ToUpper(name))
 	switch {
+	case e.GetCall().Function == answerNumber:
+		return args[0]
 	case name == "cast":
 		return args[0] + "::" + value.TypeName(e.Type)
 	case name == "collate":

@@ -110,6 +110,10 @@ var table = []struct {
 		{subqueryNumber, "subquery", "", lenient | nullable | placeholder, notPlanned},
 		{parameterNumber, "parameter", "", total | lenient | nullable | placeholder, notPlanned},
 		{onlyRowNumber, "only_row", "any int8: any", lenient, onlyRow},
+		{delegatedNumber, "in database", "", lenient | nullable, notPlanned},
+		{delegatedGroupNumber, "in database", "", total | lenient | nullable, notPlanned},
+		{answerNumber, "answer", "bytea: any", nullable, ofOne(unpackAnswer)},
+		{packedGroupNumber, "group", "bytea: bytea", lists | keepsNulls, nil},
 		{63, "spelling", "any: bytea", total, ofOne(spellingOf)},
 	}},
 	{"Numbers", []function{

@@ -66,6 +66,8 @@ func (n *Node) checkOperation() (err error) {
 		err = checkConditions(n.Exprs)
 	case Filter, Clock:
 		err = checkConditions(n.Exprs)
+	case Delegate:
+		err = op.check(row)
 	case ClockRow:
 		err = checkColumns([]*planv1.Type{expr.Now().Type}, op.Values...)
 	case Expand:

@@ -43,6 +43,8 @@ func (n *Node) settings() string {
 		return fmt.Sprintf("{Partition:%s Order:%s %s Offset:%d Limit:%d}", formatKeys(op.Partition), formatKeys(op.Order), op.Ranking, op.Offset, op.GetLimit())
 	case Window:
 		return fmt.Sprintf("{Partition:%s Order:%s Calls:%s}", formatKeys(op.Partition), formatKeys(op.Order), Map(op.Calls, formatWindowCall))
+	case Delegate:
+		return op.format()
 	case ClockRow:
 		return formatAll(op.Values)
 	case Expand:

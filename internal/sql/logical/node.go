@@ -61,6 +61,8 @@ func (n Node) With(inputs ...*Node) *Node {
 		n.Types = inputs[0].Types
 	case Sessions:
 		n.Types = op.types(inputs[0].Types)
+	case Delegate:
+		n.Types = op.types(inputs[0].Types)
 	case ClockRow:
 		n.Types = Map(op.Values, (*planv1.Expr).GetType)
 	case Project:

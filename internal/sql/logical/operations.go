@@ -97,6 +97,10 @@ type Clock struct{}
 // ClockRow has one row with Values, whose column 0 is now(). It ignores the rows of its input.
 type ClockRow struct{ Values []*planv1.Expr }
 
+// Delegate appends what the database computes: an answer for each of Calls, or the rank of each row that Top needs.
+type Delegate struct{ *planv1.Delegate }
+
+func (Delegate) isOp()  {}
 func (Scan) isOp()      {}
 func (Values) isOp()    {}
 func (Filter) isOp()    {}

@@ -26,7 +26,7 @@ func causeOfChanges(n *logical.Node, inputs []stream) string {
 		return "a session that does not follow event time"
 	case logical.Window:
 		return "a window function that looks ahead without a bound, or is not in ascending event time"
-	case logical.Top:
+	case logical.Top, logical.Delegate:
 		return "a latest row or a top N, which a later row can replace"
 	case logical.Aggregate:
 		return "a grouping without a window of event time"

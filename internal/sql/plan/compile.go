@@ -111,6 +111,9 @@ func checkExpressions(p *planv1.Plan) error {
 	var all []*planv1.Expr
 	for _, op := range p.Operators {
 		all = append(all, joinExpressions(op)...)
+		for _, call := range op.GetDelegate().GetCalls() {
+			all = append(all, call.Arguments...)
+		}
 		for _, in := range op.Inputs {
 			for _, step := range in.Steps {
 				all = append(append(all, step.GetFilter()), step.GetProject().GetValues()...)
@@ -121,6 +124,9 @@ func checkExpressions(p *planv1.Plan) error {
 	for _, e := range all {
 		if e.GetCall() == nil {
 			continue
+		}
+		if logical.Delegates(e) {
+			return refusal.Unsupported(-1, "a generated column that only the database can compute", "compute it in the query")
 		}
 		_, err := expr.Compile(session, e)
 		if failure, ok := errors.AsType[*value.Error](err); ok {

@@ -31,6 +31,10 @@ func (f *facts) deriveTime(n *logical.Node, inputs []stream, final bool) {
 		copy(f.times, inputs[0].times)
 	case logical.Repeat:
 		f.times = inputs[0].times
+	case logical.Delegate:
+		if op.Top == nil {
+			copy(f.times, inputs[0].times)
+		}
 	case logical.Project:
 		f.times = logical.Map(n.Exprs, inputs[0].times.of)
 	case logical.Union:

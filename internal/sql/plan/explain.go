@@ -99,6 +99,8 @@ func describe(p *planv1.Plan) (all []*described) {
 			d.sessions(kind.Sessions, sides[0])
 		case *planv1.Operator_Clock:
 			d.clock(kind.Clock, sides[0])
+		case *planv1.Operator_Delegate:
+			d.delegate(kind.Delegate, sides[0])
 		case *planv1.Operator_Gate:
 			d.gate(kind.Gate, sides)
 		}

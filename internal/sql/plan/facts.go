@@ -70,6 +70,10 @@ func derive(n *logical.Node, inputs []*facts) *facts {
 		for i := range f.columns {
 			f.columns[i].notNull = every(inputs, func(in *facts) bool { return in.isNotNull(i) })
 		}
+	case logical.Delegate:
+		copy(f.columns, inputs[0].columns)
+		f.keys = inputs[0].keys
+		f.appends = f.appends && op.Top == nil
 	case logical.ClockRow:
 		f.appends = false
 		f.addKey()

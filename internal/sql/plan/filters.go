@@ -53,7 +53,7 @@ func (r *rewriter) push(n *logical.Node, conditions []*planv1.Expr) *logical.Nod
 		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !expr.MayFail(e) && keepsGroups(e, n, op.Keys()) })
 	case logical.Window:
 		moved, kept = divide(conditions, func(e *planv1.Expr) bool { return !expr.MayFail(e) && keepsGroups(e, n, op.Keys()) })
-	case logical.Scan, logical.Values, logical.Shared, logical.Clock, logical.ClockRow:
+	case logical.Scan, logical.Values, logical.Shared, logical.Clock, logical.ClockRow, logical.Delegate:
 		kept = conditions
 	}
 	return n.With(logical.Map(n.Inputs, func(in *logical.Node) *logical.Node { return r.push(in, moved) })...).Where(kept...)

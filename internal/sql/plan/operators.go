@@ -143,7 +143,7 @@ func (b *builder) emit(n *logical.Node) (out stream, err error) {
 		}
 	case logical.Lateral, logical.Shared, logical.Named:
 		panic(misplaced(n))
-	case logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Sessions, logical.Clock, logical.ClockRow:
+	case logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate:
 		out.edges, err = b.stateful(n, inputs, out.timing)
 		if len(b.plan.Operators) == operators { // the plan already had all of this
 			b.parts = parts
@@ -215,6 +215,10 @@ func (b *builder) stateful(n *logical.Node, inputs []stream, t timing) ([]*planv
 		op.Kind = &planv1.Operator_Sessions{Sessions: &planv1.Sessions{Aggregate: grouping, Gap: o.Gap, Grouped: o.Grouped}}
 		op.Single = o.Keys == 0
 		return b.share("sessions", op)
+	case logical.Delegate:
+		op.Kind = &planv1.Operator_Delegate{Delegate: o.Delegate}
+		op.Single = o.Top != nil && len(o.Top.Partition) == 0
+		return b.share("delegate", op)
 	case logical.ClockRow:
 		op.Kind = &planv1.Operator_Clock{Clock: &planv1.Clock{Values: o.Values}}
 		op.Single = true

@@ -34,6 +34,9 @@ var passes = []pass{
 	// A rank that has got no limit becomes an ordinary window function.
 	//	Top without a limit  →  Window rank()
 	{"ranks", func(_ *rewriter, n *logical.Node) *logical.Node { return n.Transform(unlimitedAsWindow) }},
+	// What the database computes gets nodes of its own (rules Q60, Q61, Q64 and Q65).
+	//	Project f(x) + 1  →  Project answer + 1 over Delegate f(x)
+	{"delegate", func(r *rewriter, n *logical.Node) *logical.Node { return n.Transform(r.delegate) }},
 	// A grouping by session merges with its sessions, or at least learns when they end.
 	//	Aggregate count(*) over Sessions  →  Sessions count(*)
 	{"sessions", func(_ *rewriter, n *logical.Node) *logical.Node { return n.Transform(followSessions) }},

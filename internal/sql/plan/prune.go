@@ -92,7 +92,7 @@ func prune(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
 		return pruneWindow(n.Inputs[0], op, needed)
 	case logical.Named:
 		return prune(*n.Inputs[0], logical.Range(n.Width())) // a named query keeps all its columns
-	case logical.Lateral, logical.ClockRow:
+	case logical.Lateral, logical.ClockRow, logical.Delegate:
 	}
 	panic(misplaced(&n))
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"math"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -20,6 +21,8 @@ type Options struct {
 	MaxPairs int64
 	// Skip leaves out the rows that fail. Their errors are still added up, so that a later version can do without Skip.
 	Skip bool
+	// Database answers a whole batch, or returns the error that ends the attempt. It may be nil if the plan delegates nothing.
+	Database func(*catalog.Batch) error
 }
 
 // Chain is the part of a plan that one subtask runs. It is not safe for concurrent use, and is unusable after an error.

@@ -40,7 +40,7 @@ func (n *node) layout(name string) (layout, error) {
 
 // packsKeys reports whether a bag has the layout keyPacks, which suits many keys.
 func packsKeys(o *planv1.Operator, name string) bool {
-	keyed := name == rowsState || name == leftState || name == rightState || strings.HasPrefix(name, callPrefix)
+	keyed := name == rowsState || name == frontsState || name == leftState || name == rightState || strings.HasPrefix(name, callPrefix)
 	return o.GetPacked() && keyed && (o.GetTable() == nil || !Single(o))
 }
 

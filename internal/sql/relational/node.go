@@ -63,6 +63,8 @@ func newOperator(n *node) (operator, error) {
 			return newClockRow(n)
 		}
 		return newClock(n)
+	case *planv1.Operator_Delegate:
+		return newDelegate(n)
 	case *planv1.Operator_Lookup:
 		return newLookup(n)
 	case *planv1.Operator_Gate:
@@ -182,6 +184,9 @@ func (n *node) emitEncoded(encoded []byte, weight int64) error {
 func (n *node) emitsFinal() bool {
 	if n.spec.GetExpiry().GetFinal() {
 		return true
+	}
+	if d := n.spec.GetDelegate(); d != nil {
+		return n.spec.GetAppends() && d.Top == nil
 	}
 	if j := n.spec.GetJoin(); j != nil {
 		return n.spec.GetAppends() && !j.GetLeft().GetOuter() && !j.GetRight().GetOuter()

@@ -16,7 +16,10 @@ func (c *Chain) partitioning(o *planv1.Operator, side int) (keyFunc, error) {
 	if joinSide(o, side) != nil {
 		return c.joinKey(o, side)
 	}
-	columns := slices.Concat(o.GetTop().GetPartition(), o.GetWindow().GetPartition())
+	if calls := o.GetDelegate().GetCalls(); len(calls) > 0 {
+		return argumentsKey(calls), nil
+	}
+	columns := slices.Concat(o.GetDelegate().GetTop().GetPartition(), o.GetTop().GetPartition(), o.GetWindow().GetPartition())
 	for i, t := range cmp.Or(o.GetAggregate(), o.GetSessions().GetAggregate()).GetKeys() {
 		columns = append(columns, &planv1.SortKey{Column: uint32(i), Type: t})
 	}

@@ -14,6 +14,7 @@ const (
 	rightState   = "right"
 	groupsState  = "groups"
 	pendingState = "pending"
+	frontsState  = "fronts"
 	copiesState  = "copies"
 	errorsState  = "errors"
 	numbersState = "numbers"
@@ -36,6 +37,11 @@ func States(o *planv1.Operator) (values, sorted []string) {
 		bags = []string{rowsState}
 	case *planv1.Operator_Window:
 		bags = []string{rowsState}
+	case *planv1.Operator_Delegate:
+		bags = []string{rowsState}
+		if kind.Delegate.Top != nil {
+			bags = append(bags, frontsState)
+		}
 	case *planv1.Operator_Clock:
 		values = []string{numbersState}
 		bags = []string{rowsState}

@@ -202,7 +202,7 @@ func (t *top) flush(changed []*ranking) error {
 	return nil
 }
 
-func (t *top) emitDifference(before, after []entry) error {
+func (n *node) emitDifference(before, after []entry) error {
 	weights := make(map[string]int64, len(after))
 	for _, e := range after {
 		weights[string(e.row)] += e.count
@@ -216,7 +216,7 @@ func (t *top) emitDifference(before, after []entry) error {
 			continue
 		}
 		delete(weights, string(e.row))
-		if err := t.emitEncoded(e.row, weight); err != nil {
+		if err := n.emitEncoded(e.row, weight); err != nil {
 			return err
 		}
 	}

@@ -40,10 +40,10 @@ func hasCode(err error, prefixes ...string) bool {
 // `raised` reports whether an error comes from RAISE in a function, which may choose any code and message.
 func raised(e *pgconn.PgError) bool { return e.Routine == "exec_stmt_raise" }
 
-// causedByData reports whether a statement may have failed because of the values that the statement contains. Types and triggers
-// can raise any error code, so causedByData returns true for all codes except those about the connection, the transaction, the
+// CausedByData reports whether a statement may have failed because of the values that the statement contains. Types and triggers
+// can raise any error code, so CausedByData returns true for all codes except those about the connection, the transaction, the
 // server's resources and the user's privileges.
-func causedByData(err error) bool {
+func CausedByData(err error) bool {
 	e, fromServer := errors.AsType[*pgconn.PgError](err)
 	switch {
 	case errors.As(err, new(*publish.Problem)):

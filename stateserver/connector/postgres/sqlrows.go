@@ -123,7 +123,7 @@ func (w *resultWriter) flushWrites(ctx context.Context) error {
 // blame turns an error that a row may have caused into the sink's problem. That problem names no record, because none may be discarded.
 func (t *table) blame(err error) error {
 	var reason string
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && causedByData(err) && !mayBeOfSchema(e) {
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && CausedByData(err) && !mayBeOfSchema(e) {
 		reason = reasonOf(e, t)
 	} else if errors.As(err, new(*rows.Rejection)) {
 		reason = err.Error()

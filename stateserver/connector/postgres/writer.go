@@ -217,7 +217,7 @@ func (w *writer) underSavepoint(ctx context.Context, write func() error) (failur
 	switch err := write(); {
 	case err == nil:
 		return nil, w.to.db.exec(ctx, "RELEASE chunk")
-	case causedByData(err) || errors.As(err, new(*rows.Rejection)):
+	case CausedByData(err) || errors.As(err, new(*rows.Rejection)):
 		return err, w.to.db.exec(ctx, "ROLLBACK TO chunk; RELEASE chunk")
 	default:
 		return nil, err

@@ -19,6 +19,8 @@ type Binder struct {
 	// Resolve is asked first for every node, and returns (nil, nil) to have the node bound as usual. It handles columns, parameters,
 	// aggregates, OVER and the functions of the script. It may be nil.
 	Resolve func(n *ast.Node) (*planv1.Expr, error)
+	// FallBack gets the result for each node that Resolve has left, and returns the final one. It may be nil.
+	FallBack func(n *ast.Node, own *planv1.Expr, refused error, operand BindFunc) (*planv1.Expr, error)
 	// Enum returns an enum type, or nil if there is none. It may be nil.
 	Enum func(schema, name string) (*planv1.Type, error)
 	// Uses collects what the expressions assume of the database. It may be nil.
@@ -30,6 +32,10 @@ type Binder struct {
 	current *ast.Node
 	// unreachable is set within a branch that a constant rules out. A constant may fail there.
 	unreachable bool
+	// bound has the results so far, if there is a FallBack.
+	bound map[*ast.Node]binding
+	// operators has the uses that count only if the nodes compute the construct that is being bound.
+	operators []*planv1.Use
 }
 
 // Context says where a cast happens.
@@ -50,6 +56,7 @@ func (b *Binder) Bind(n *ast.Node) (*planv1.Expr, error) {
 	if err == nil {
 		b.noteNode(n, e)
 	}
+	b.remember(n, e, err)
 	b.current = outer
 	return e, err
 }
@@ -60,7 +67,7 @@ func (b *Binder) resolveOrBind(n *ast.Node) (*planv1.Expr, error) {
 			return e, err
 		}
 	}
-	e, err := b.bind(n)
+	e, err := b.bindOrFallBack(n)
 	if err != nil {
 		return nil, located(err, Offset(n))
 	}

@@ -42,7 +42,7 @@ func (b *Binder) foldCasts(e *planv1.Expr) (*planv1.Expr, error) {
 
 func (b *Binder) foldNew(e *planv1.Expr, done map[*planv1.Expr]bool) (*planv1.Expr, error) {
 	call := e.GetCall()
-	if call == nil || done[e] {
+	if call == nil || done[e] || expr.IsDelegated(e) {
 		return e, nil
 	}
 	args, err := mapAll(call.Arguments, func(arg *planv1.Expr) (*planv1.Expr, error) { return b.foldNew(arg, done) })

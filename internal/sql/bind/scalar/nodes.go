@@ -102,6 +102,18 @@ func columnNames(n *ast.Node) (own, fallback string) {
 		own = "array"
 	case *ast.Node_RowExpr:
 		own = "row"
+	case *ast.Node_XmlExpr:
+		if node.XmlExpr.Op != ast.XmlExprOp_IS_DOCUMENT {
+			own = strings.ToLower(strings.TrimPrefix(node.XmlExpr.Op.String(), "IS_"))
+		}
+	case *ast.Node_XmlSerialize:
+		own = "xmlserialize"
+	case *ast.Node_JsonFuncExpr:
+		own = strings.ToLower(strings.TrimSuffix(node.JsonFuncExpr.Op.String(), "_OP"))
+	case *ast.Node_JsonObjectConstructor:
+		own = "json_object"
+	case *ast.Node_JsonArrayConstructor:
+		own = "json_array"
 	case *ast.Node_GroupingFunc:
 		own = "grouping"
 	case *ast.Node_CoalesceExpr:

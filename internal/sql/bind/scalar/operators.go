@@ -31,7 +31,9 @@ func (b *Binder) operator(n *ast.A_Expr) (*planv1.Expr, error) {
 	case ast.A_Expr_Kind_AEXPR_NULLIF:
 		return b.call("nullif", n.Lexpr, n.Rexpr)
 	case ast.A_Expr_Kind_AEXPR_SIMILAR:
-		return nil, unsupported("SIMILAR TO", "use LIKE, or a regular expression with ~")
+		if b.FallBack == nil { // otherwise the database translates the pattern
+			return nil, unsupported("SIMILAR TO", "use LIKE, or a regular expression with ~")
+		}
 	case ast.A_Expr_Kind_AEXPR_BETWEEN, ast.A_Expr_Kind_AEXPR_BETWEEN_SYM:
 		return b.between(n, ">=", "and", "<=", "or")
 	case ast.A_Expr_Kind_AEXPR_NOT_BETWEEN, ast.A_Expr_Kind_AEXPR_NOT_BETWEEN_SYM:

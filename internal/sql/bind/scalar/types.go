@@ -145,11 +145,13 @@ func (b *Binder) collate(n *ast.CollateClause) (*planv1.Expr, error) {
 		return nil, err
 	}
 	name, _ := builtinName(n.Collname)
-	b.noteName(planv1.UseKind_USE_KIND_COLLATION, n.Collname)
+	known, ok := collations[name]
+	if ok || name == "default" {
+		b.noteName(planv1.UseKind_USE_KIND_COLLATION, n.Collname)
+	}
 	if name == "default" {
 		return expr.Collate(e, nil)
 	}
-	known, ok := collations[name]
 	if !ok {
 		return nil, unsupported(fmt.Sprintf("COLLATE %q", name), `write COLLATE "C", with the quotes`)
 	}

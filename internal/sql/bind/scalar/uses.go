@@ -19,7 +19,8 @@ type Uses struct {
 	Offsets map[*planv1.Use]int32
 	known   map[string]bool
 	// `types` has the type of each bound node, before any implicit cast.
-	types map[*ast.Node]*planv1.Type
+	types  map[*ast.Node]*planv1.Type
+	exempt map[*ast.FuncCall]bool
 }
 
 // Add adds a use, unless an equal one is there.
@@ -91,7 +92,9 @@ func (b *Binder) noteCall(call *ast.FuncCall) {
 	for i := 0; call.AggWithinGroup && i < len(call.AggOrder); i++ {
 		types = append(types, b.Uses.types[call.AggOrder[i].GetSortBy().GetNode()])
 	}
-	b.noteName(planv1.UseKind_USE_KIND_FUNCTION, call.Funcname, types...)
+	if !b.Uses.exempt[call] {
+		b.noteName(planv1.UseKind_USE_KIND_FUNCTION, call.Funcname, types...)
+	}
 }
 
 // NoteOperator records the operator that a call of [expr.Apply] uses, if it uses one.
@@ -103,6 +106,10 @@ func (b *Binder) NoteOperator(name string, operands ...*planv1.Expr) {
 	types := []*planv1.Type{operands[0].Type}
 	if len(operands) > 1 {
 		types = append(types, operands[1].Type)
+	}
+	if b.FallBack != nil && b.current != nil {
+		b.operators = append(b.operators, &planv1.Use{Name: operator, Types: types})
+		return
 	}
 	b.note(planv1.UseKind_USE_KIND_OPERATOR, operator, types...)
 }

@@ -47,9 +47,11 @@ func cast(from, to string) string {
 }
 
 const (
-	withThird  = "ALTER TABLE t ADD g numeric(9, 2) GENERATED ALWAYS AS (id / 3.0) STORED;"
-	withArrays = `ALTER TABLE t ADD a varchar(3)[] COLLATE "C", ADD ms mood[], ADD doc json;`
-	policy     = "ALTER TABLE t ENABLE ROW LEVEL SECURITY;"
+	withThird   = "ALTER TABLE t ADD g numeric(9, 2) GENERATED ALWAYS AS (id / 3.0) STORED;"
+	withArrays  = `ALTER TABLE t ADD a varchar(3)[] COLLATE "C", ADD ms mood[], ADD doc json;`
+	policy      = "ALTER TABLE t ENABLE ROW LEVEL SECURITY;"
+	replacement = "CREATE OR REPLACE FUNCTION f(int) RETURNS int LANGUAGE sql AS 'SELECT $1 + 1';"
+	caller      = "CREATE FUNCTION g(x int) RETURNS int LANGUAGE plpgsql AS 'BEGIN x := f(x); RETURN x; END';"
 )
 
 // A migration is made while a query runs. `cause` is a part of the job's suspension, or empty if the job must continue.
@@ -57,6 +59,10 @@ type migration struct{ setUp, query, change, cause string }
 
 var migrations = map[string]migration{
 	"function":        {"", "substr(s, -4) FROM t", function("substr(text, int)", "text"), "function @.substr"},
+	"inlined":         {function("f(int)", "int"), "f(id) FROM t", replacement, "function f has changed"},
+	"called":          {function("f(int)", "int") + caller, "g(id) FROM t", replacement, "function f has changed"},
+	"overloaded":      {function("f(int8)", "int") + caller, "g(id) FROM t", function("f(int)", "int"), "function f has changed"},
+	"same_body":       {replacement + caller, "g(id), s % 'a' AS near FROM t", replacement + "ALTER FUNCTION f COST 5", ""},
 	"qualified":       {"", "pg_catalog.substr(s, 4), c OPERATOR(pg_catalog.=) 'a' FROM t", function("substr(text, int)", "text") + equality("varchar"), ""},
 	"better_overload": {"", "round(id, 1) FROM t", function("round(float8, int)", "numeric"), "@.round"},
 	"worse_overload":  {"", "round(n, 1) FROM t", function("round(float8, int)", "numeric"), ""},
@@ -105,12 +111,12 @@ var computedMigrations = map[string]migration{
 	"stale":      {withThird, "g FROM t", "ALTER TABLE t ALTER g TYPE numeric(9, 1); ALTER TABLE t ALTER g TYPE numeric(9, 2)", `SET "g" = DEFAULT`},
 }
 
-// These queries are refused from the start.
+// These queries are refused from the start. Under another DateStyle than ISO, nothing is delegated.
 var refusedQueries = map[string]struct{ setUp, query, cause string }{
 	"null_equals":    {"ALTER ROLE @ SET transform_null_equals = on", "id FROM t WHERE s = NULL", "transform_null_equals"},
 	"array_nulls":    {"ALTER ROLE @ SET array_nulls = off", "id FROM t WHERE s = ANY ('{null}')", "array_nulls"},
 	"backslash":      {"ALTER ROLE @ SET standard_conforming_strings = off", `id FROM t WHERE s = 'a\n'`, "standard_conforming_strings"},
-	"zone":           {"ALTER ROLE @ SET timezone_abbreviations = 'Australia'", "to_timestamp(id) AT TIME ZONE 'EST' FROM t", "ambiguous"},
+	"zone":           {"ALTER ROLE @ SET timezone_abbreviations = 'Australia'; ALTER ROLE @ SET DateStyle = German", "to_timestamp(id) AT TIME ZONE 'EST' FROM t", "ambiguous"},
 	"hidden_in_view": {equality("varchar") + "CREATE VIEW w AS SELECT nullif(c, 'a') FROM t; GRANT SELECT ON w TO @", "* FROM w", "operator @.="},
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcompute"
 )
 
 // plannedType returns an SQL expression for the namedType of a type, whose OID is the given expression. A domain that one of the job's
@@ -199,6 +200,12 @@ func findConflict(ctx context.Context, db *session, uses []*planv1.Use, tables [
 
 // checkUses suspends a job whose names have got another meaning.
 func (c *sqlRules) checkUses(ctx context.Context, db *session) error {
+	switch change, err := (&pgcompute.Session{Conn: db.pg}).Changed(ctx, c.assumptions.GetDefinitions()); {
+	case err != nil:
+		return err
+	case change != "":
+		return needsRebuild("%s", change)
+	}
 	conflict, err := findConflict(ctx, db, c.assumptions.GetUses(), c.spec.Topics)
 	if conflict == nil {
 		return err

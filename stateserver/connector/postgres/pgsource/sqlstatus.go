@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
 const (
@@ -63,7 +64,7 @@ func (r *sqlConsumer) isVerifyDue(b *source.Batch) bool {
 }
 
 // fingerprintQuery returns its snapshot, and a hash of the versions of all catalog rows on which the shapes depend. Its parameters are the
-// tables' names, their parts, their enum and composite types, the publications, and the views' names.
+// tables' names, their parts, their enum and composite types, the publications, the views' names, and the plan's definitions.
 // It is far cheaper than describing the tables.
 const fingerprintQuery = `SELECT (SELECT to_json(q) FROM (` + snapshotQuery + `) q), sha256(textsend(string_agg(mark, ' ' ORDER BY mark COLLATE "C"))) FROM (
 	SELECT concat('n', name, o, row_security_active(o)) FROM json_array_elements_text($1) name, CAST(to_regclass(name) AS oid) o
@@ -77,6 +78,7 @@ const fingerprintQuery = `SELECT (SELECT to_json(q) FROM (` + snapshotQuery + `)
 		UNION ALL SELECT typrelid FROM pg_type WHERE oid = ANY ($3::oid[])))
 	UNION ALL SELECT concat('v', name, w.oid, '/', w.xmin, policed, denied) FROM json_array_elements_text($6) name
 		JOIN pg_rewrite w ON ev_class = to_regclass(name) JOIN pg_class v ON v.oid = ev_class, LATERAL (` + viewAccess + `) access
+	UNION ALL SELECT concat('f', oid, '/', xmin) FROM pg_proc WHERE proname = ANY (ARRAY(SELECT name FROM json_to_recordset($7) d (name name)))
 	UNION ALL SELECT concat('d', oid) FROM pg_attrdef WHERE adrelid = ANY ($2::oid[])
 	UNION ALL SELECT concat('p', p.oid, '/', p.xmin, ARRAY(
 			SELECT objid FROM pg_depend WHERE refclassid = 'pg_publication'::regclass AND refobjid = p.oid ORDER BY 1))
@@ -102,7 +104,8 @@ func (r *sqlConsumer) readFingerprint(ctx context.Context) (seen snapshot, finge
 	names, _ := json.Marshal(r.spec.Topics) // they are strings
 	views, _ := json.Marshal(r.rules.viewNames())
 	args := []string{string(names), partList(tables...), "{" + strings.Join(slices.Compact(types), ",") + "}", r.publication(), r.name + insertsSuffix, string(views)}
-	result := r.db.pg.ExecPrepared(ctx, "fingerprint", parameters(args), nil, nil).Read()
+	definitions, _ := json.Marshal(append([]*planv1.Definition{}, r.rules.assumptions.GetDefinitions()...))
+	result := r.db.pg.ExecPrepared(ctx, "fingerprint", parameters(append(args, string(definitions))), nil, nil).Read()
 	if result.Err != nil {
 		return seen, "", result.Err
 	}

@@ -41,7 +41,7 @@ type inlinedView struct {
 	Definition string
 	Readable   bool
 	// Policed names a table whose policies hide rows from the view, and Denied one that the view may not read. Custom is a function or
-	// operator that is not built in. Each may be empty.
+	// operator that is not built in, and that Definition may not name. Each may be empty.
 	Policed, Denied, Custom string
 }
 
@@ -70,9 +70,17 @@ WHERE classid = 'pg_rewrite'::regclass AND objid = w.oid AND t.oid <> v.oid AND 
 	WHEN (SELECT option_value::bool FROM pg_options_to_table(v.reloptions) WHERE option_name = 'security_invoker') THEN current_user
 	ELSE pg_get_userbyid(v.relowner) END`
 
+// mayBeHidden is the condition that the text of the rule `w` may not name a function or operator on which it depends. The casts of an
+// extension do not count: they involve its types, so the database computes them in any case.
+const mayBeHidden = `CASE refclassid WHEN 'pg_proc'::regclass
+	THEN refobjid IN (SELECT castfunc FROM pg_cast c WHERE NOT EXISTS (SELECT FROM pg_depend e WHERE e.classid = c.tableoid AND e.objid = c.oid AND e.deptype = 'e'))
+	ELSE ev_action::text ~ concat('(NULLIF|DISTINCT)EXPR :opno ', refobjid, ' ')
+		OR ev_action::text ~ 'ROWCOMPAREEXPR|:usingClause [(]|:casecollid [0-9]+ :arg [{]'
+			AND (SELECT oprname IN ('=', '<', '<=', '>', '>=') FROM pg_operator WHERE oid = refobjid) END`
+
 const viewQuery = `SELECT id IS NOT NULL AS found, rtrim(pg_get_viewdef(v.oid), ';') AS definition, has_any_column_privilege(v.oid, 'SELECT') AS readable,
 	policed, denied, (SELECT min(pg_describe_object(refclassid, refobjid, 0)) FROM pg_depend
-		WHERE classid = 'pg_rewrite'::regclass AND objid = w.oid AND ` + isCustomCode + `) AS custom
+		WHERE classid = 'pg_rewrite'::regclass AND objid = w.oid AND ` + isCustomCode + ` AND ` + mayBeHidden + `) AS custom
 FROM to_regclass($1) id LEFT JOIN pg_class v ON v.oid = id AND v.relkind = 'v' LEFT JOIN pg_rewrite w ON ev_class = v.oid AND ev_type = '1',
 	LATERAL (` + viewAccess + `) access`
 

@@ -217,15 +217,20 @@ var programs = sync.OnceValues(func() (string, error) {
 	if dir := os.Getenv("HOLDFAST_TEST_POSTGRES"); dir != "" {
 		return dir, nil
 	}
+	return runScript("postgres.sh")
+})
+
+// runScript returns the directory that one of the project's scripts prints.
+func runScript(name string) (string, error) {
 	module, err := exec.Command("go", "env", "GOMOD").Output()
 	if err != nil {
 		return "", fmt.Errorf("find the checkout: %w", err)
 	}
-	script := exec.Command(filepath.Join(filepath.Dir(string(module)), "scripts", "postgres.sh"))
+	script := exec.Command(filepath.Join(filepath.Dir(string(module)), "scripts", name))
 	script.Stderr = os.Stderr
 	dir, err := script.Output()
 	return strings.TrimSpace(string(dir)), err
-})
+}
 
 // Program returns the path of a program of PostgreSQL or PgBouncer, such as psql.
 func (s *Server) Program(name string) string {

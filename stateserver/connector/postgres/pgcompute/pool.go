@@ -1,0 +1,87 @@
+package pgcompute
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/settings"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+)
+
+const (
+	// DefaultTimeout is the usual limit of one statement.
+	DefaultTimeout = 30 * time.Second
+	// maxSessions limits the connections of a pool.
+	maxSessions = 2
+)
+
+// Pool has a node's connections to the database of one plan, and opens them on demand. It is safe for concurrent use.
+type Pool struct {
+	env     *connector.Env
+	timeout time.Duration
+	// `busy` has an element for each session in use.
+	busy chan struct{}
+	idle chan *Session
+}
+
+// NewPool returns a pool that closes its connections when ctx ends. The caller must have authorized the plan's database and secrets.
+func NewPool(ctx context.Context, env *connector.Env, timeout time.Duration) *Pool {
+	p := &Pool{env: env, timeout: timeout, busy: make(chan struct{}, maxSessions), idle: make(chan *Session, maxSessions)}
+	context.AfterFunc(ctx, p.close)
+	return p
+}
+
+// Compute is like [Session.Compute]. Its context must end no later than the pool's.
+func (p *Pool) Compute(ctx context.Context, b *catalog.Batch) (err error) {
+	select {
+	case p.busy <- struct{}{}:
+		defer func() { <-p.busy }()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	s := &Session{Timeout: p.timeout}
+	select {
+	case s = <-p.idle:
+	default:
+	}
+	if s.Conn == nil || s.Conn.IsClosed() {
+		if s.Conn, err = p.connect(ctx, b.Operator.Database.GetProperties()); err != nil {
+			return unanswered{err}
+		}
+	}
+	defer func() { p.idle <- s }()
+	return s.Compute(ctx, b)
+}
+
+func (p *Pool) connect(ctx context.Context, properties map[string]string) (*pgconn.PgConn, error) {
+	var login postgres.Login
+	if err := settings.Pick(properties, &login); err != nil {
+		return nil, err
+	}
+	address, err := login.Parse()
+	if err != nil {
+		return nil, err
+	}
+	config, err := address.Config(p.env)
+	if err != nil {
+		return nil, err
+	}
+	config.ValidateConnect = nil // the user may be read-only
+	config.RuntimeParams["application_name"] = "holdfast delegate"
+	return pgconn.ConnectConfig(ctx, config)
+}
+
+func (p *Pool) close() {
+	for range maxSessions {
+		p.busy <- struct{}{}
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	for len(p.idle) > 0 {
+		_ = (<-p.idle).Conn.Close(ctx) // the socket is closed in any case
+	}
+}

@@ -1,0 +1,66 @@
+// Package pgcompute has PostgreSQL compute the delegated calls of a plan, and reads the definitions on which they depend. It keeps
+// nothing in a session, so it works through a pooler. internal/sql/DESIGN.md has the rules.
+package pgcompute
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Statement returns the query of a call. Its parameters are the number of rows, and then an array of texts for each argument.
+func Statement(call *planv1.DelegatedCall) string {
+	lists, names, typed := []string{"pg_catalog.generate_series(1, $1::integer)"}, []string{"n"}, []string{"place"}
+	var members []string
+	for i, t := range call.Parameters {
+		name := catalog.Parameter(i)
+		lists = append(lists, fmt.Sprintf("pg_catalog.unnest($%d::varchar[])", i+2))
+		members = append(members, fmt.Sprintf("pg_catalog.unnest(batch.%s::varchar[])", name))
+		names = append(names, name)
+		cast := name + "::" + value.TypeName(t)
+		if t.Collation != nil {
+			cast += catalog.Collate(t.Collation)
+		}
+		typed = append(typed, cast+" AS "+name)
+	}
+	batch := rowsFrom(lists, "batch", names)
+	selection := "SELECT " + call.Sql + " FROM (SELECT " + strings.Join(typed, ", ")
+	if call.Aggregates {
+		return "SELECT (" + selection + rowsFrom(members, "members", names[1:]) + ") typed)" + batch + " ORDER BY batch.place"
+	}
+	return selection + batch + ") typed ORDER BY typed.place"
+}
+
+func rowsFrom(lists []string, alias string, names []string) string {
+	return fmt.Sprintf(" FROM ROWS FROM (%s) WITH ORDINALITY %s (%s, place)", strings.Join(lists, ", "), alias, strings.Join(names, ", "))
+}
+
+// parametersOf returns the binary parameters of a [Statement] for at least one row.
+func parametersOf(rows [][][]byte) [][]byte {
+	all := [][]byte{appendInts(nil, len(rows))}
+	for i := range rows[0] {
+		array := appendInts(nil, 1, 1, pgtype.VarcharOID, len(rows), 1) // dimensions, has nulls, type, length, lower bound
+		for _, row := range rows {
+			length := len(row[i])
+			if row[i] == nil {
+				length = -1
+			}
+			array = append(appendInts(array, length), row[i]...)
+		}
+		all = append(all, array)
+	}
+	return all
+}
+
+func appendInts(dst []byte, all ...int) []byte {
+	for _, n := range all {
+		dst = binary.BigEndian.AppendUint32(dst, uint32(n))
+	}
+	return dst
+}
