@@ -104,7 +104,7 @@ func (b *binder) addQuery(name tableName, q catalog.Query, d *catalog.Descriptio
 	if d.Recursive {
 		addReason(planned, "WITH RECURSIVE is not supported")
 	}
-	for _, why := range d.Opaque {
+	for _, why := range d.Doubts {
 		addReason(planned, why)
 	}
 	return b.watchInputs(planned, d)
@@ -118,7 +118,7 @@ func addReason(q *planv1.Query, why string) {
 
 // watchInputs makes a query run when its tables change, or else at intervals (rule Q72).
 func (b *binder) watchInputs(q *planv1.Query, d *catalog.Description) error {
-	obstacles := slices.Concat(d.Hidden, d.Opaque)
+	obstacles := slices.Clone(d.Hidden)
 	watched := slices.Clone(b.recomputing.Recomputation.Watched)
 	var inputs []uint32
 	for _, name := range d.Reads {

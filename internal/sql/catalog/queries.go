@@ -28,9 +28,10 @@ type Description struct {
 	Columns []*planv1.Column
 	// Reads has the relations that the query names, directly or through views. Views themselves are not among them.
 	Reads []Name
-	// Hidden says why the result may change although those relations do not. Opaque has the same for functions that the nodes
-	// cannot delegate either.
-	Hidden, Opaque []string
+	// Hidden says why the result may change although those relations do not.
+	Hidden []string
+	// Doubts says why some of its functions cannot be delegated.
+	Doubts []string
 	// Recursive is set if the query or one of its views has WITH RECURSIVE.
 	Recursive bool
 }

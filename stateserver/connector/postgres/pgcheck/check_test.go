@@ -74,7 +74,7 @@ func TestModes(t *testing.T) {
 	expectModes(t, load(t, postgrestest.StartLogical(t)), map[string][]string{
 		create + "WITH (fillfactor='70') AS TABLE t WITH NO DATA;":              {"v: incremental"},
 		create + "AS " + recursion + " -- the end":                              {"WITH RECURSIVE", "after a change of t"},
-		create + "AS SELECT random() FROM (" + recursion + ") r, base, scratch": {"WITH RECURSIVE", "random()", "maintain it too", "unlogged", "at intervals"},
+		create + "AS SELECT random() FROM (" + recursion + ") r, base, scratch": {"WITH RECURSIVE", "random", "maintain it too", "unlogged", "at intervals"},
 		create + "AS " + recursion + " WHERE 'today'::text::date > 'epoch'":     {"at intervals, because the query reads the clock"},
 		create + "WITH (mode = incremental) AS " + recursion:                    {"line 1", "WITH RECURSIVE is not supported"},
 		create + "WITH (mode = 'fast') AS TABLE t":                              {"must be auto, incremental or recomputed"},

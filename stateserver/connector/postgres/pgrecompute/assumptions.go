@@ -92,7 +92,7 @@ func (r *result) compare(a *analysis) error {
 		return outdated{otherColumns, r.relation.Name}
 	}
 	isUnwatched := func(name catalog.Name) bool { return !slices.Contains(r.watched, name) }
-	if !r.periodic && (len(a.Hidden)+len(a.Opaque) > 0 || slices.ContainsFunc(a.Reads, isUnwatched)) {
+	if !r.periodic && (len(a.Hidden) > 0 || slices.ContainsFunc(a.Reads, isUnwatched)) {
 		return outdated{"now has other inputs", r.relation.Name}
 	}
 	return nil

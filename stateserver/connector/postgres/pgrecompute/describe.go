@@ -32,7 +32,7 @@ type analysis struct {
 type function struct {
 	OID                        uint32
 	Name, Volatility, Language string
-	BuiltIn                    bool
+	BuiltIn, Temporary         bool
 }
 
 // analysisQuery reads the stored trees of the view with the OID $1 and of the views below it. pg_depend would omit what is built in.
@@ -51,18 +51,33 @@ SELECT json_build_object(
 	'hidden', (SELECT json_agg(format(CASE WHEN relrowsecurity THEN 'the table %s has row security' ELSE 'other tables inherit from %s' END,
 		oid::regclass) ORDER BY nspname, relname) FROM relations WHERE relrowsecurity OR relkind = 'r' AND oid IN (SELECT inhparent FROM pg_inherits)),
 	'functions', (SELECT json_agg(json_build_object('oid', p.oid::int8, 'name', proname, 'volatility', provolatile, 'builtin', p.oid < 16384,
-			'language', CASE prokind WHEN 'a' THEN 'aggregate' ELSE lanname END) ORDER BY proname)
+			'temporary', pronamespace = pg_my_temp_schema(), 'language', CASE prokind WHEN 'a' THEN 'aggregate' ELSE lanname END) ORDER BY proname)
 		FROM pg_proc p JOIN pg_language l ON l.oid = prolang
 		WHERE p.oid = ANY (ARRAY(SELECT m[1]::oid FROM trees, regexp_matches(tree, '(?:funcid|fnoid) ([0-9]+)', 'g') m))),
 	'recursive', EXISTS (SELECT FROM trees WHERE strpos(tree, ':cterecursive true') > 0),
 	'timed', EXISTS (SELECT FROM trees WHERE strpos(tree, '{SQLVALUEFUNCTION') > 0),
 	'definitions', (SELECT string_agg(pg_get_viewdef(ev_class), ' ') FROM trees))`
 
+// Inspector reads the body of the function with an OID.
+type Inspector func(ctx context.Context, oid uint32) (catalog.Verdict, error)
+
 // Describe is like [catalog.Describer.DescribeView]. It creates a view in a transaction that it rolls back.
-func Describe(ctx context.Context, pg *pgconn.PgConn, q catalog.Query) (*catalog.Description, error) {
+func Describe(ctx context.Context, pg *pgconn.PgConn, q catalog.Query, inspect Inspector) (*catalog.Description, error) {
 	a, err := analyze(ctx, pg, q, "10s")
 	if err != nil {
 		return nil, err
+	}
+	for _, f := range a.Functions {
+		if f.Temporary || f.isPure() || f.BuiltIn && f.Volatility == "s" {
+			continue
+		}
+		verdict, err := inspect(ctx, f.OID)
+		if err != nil {
+			return nil, err
+		}
+		if verdict.Doubt != "" {
+			a.Doubts = append(a.Doubts, verdict.Doubt)
+		}
 	}
 	return &a.Description, nil
 }
@@ -146,13 +161,8 @@ func (a *analysis) findHidden(q catalog.Query) {
 		a.Hidden = append(a.Hidden, "the query reads the clock or the session")
 	}
 	for _, f := range a.Functions {
-		why := fmt.Sprintf("the result of %s() may change while its arguments do not", f.Name)
-		switch {
-		case f.isPure():
-		case f.BuiltIn && f.Volatility == "s":
-			a.Hidden = append(a.Hidden, why)
-		default:
-			a.Opaque = append(a.Opaque, why)
+		if !f.isPure() {
+			a.Hidden = append(a.Hidden, fmt.Sprintf("the query calls %s(), which may read more than its arguments", f.Name))
 		}
 	}
 }
