@@ -3,6 +3,8 @@ package sql
 import (
 	"testing"
 	"time"
+
+	"github.com/holdfast-io/holdfast/integration/harness"
 )
 
 // The function never ends for an empty name.
@@ -13,14 +15,13 @@ const (
 	correctedFunction = `CREATE OR REPLACE FUNCTION padded(s text) RETURNS text LANGUAGE plpgsql AS 'BEGIN s := rpad(s, 40); RETURN s; END'`
 )
 
-func TestDelegated_ViewsSurviveKillsAndTheirFunctions(t *testing.T) {
+func TestDelegated_ViewsSurviveKills(t *testing.T) {
 	t.Parallel()
 	o := newOracle(t, delegatedSchema, []string{
 		"SELECT id, to_tsvector(name) AS words FROM people WHERE padded(left(name, 9)) < 'B'",
 		"SELECT id % 2 AS k, min(name), string_agg(name, '' ORDER BY name) FROM people GROUP BY 1",
 	})
-	incremental := []string{"--set", "sql.mode=incremental"}
-	o.await("the first result", o.maintain("people", []int{0, 1}, append(incremental, "-p", "2")...))
+	o.await("the first result", o.maintain("people", []int{0, 1}, "--set", "sql.mode=incremental", "-p", "2"))
 	stop := o.repeat(100*time.Millisecond, func() string {
 		return stepped("UPDATE people SET name = md5(name) WHERE id IN (SELECT id FROM people ORDER BY name LIMIT 5)")
 	})
@@ -31,12 +32,15 @@ func TestDelegated_ViewsSurviveKillsAndTheirFunctions(t *testing.T) {
 	}
 	stop()
 	o.finish()
-	o.cluster.CommandLine().Must("cancel", "people")
+}
 
-	o.submit("slow", `SET "sql.delegate.timeout" = '300 ms'; CREATE MATERIALIZED VIEW slow AS SELECT id, padded(name) FROM people`, incremental...)
-	o.await("the first result", "SELECT count(*) = 300 FROM slow")
-	o.db.Query(t, "INSERT INTO people VALUES (0, '')")
-	o.awaitDescribed("slow", "statement timeout; trying padded(")
-	o.db.Query(t, correctedFunction)
-	o.await("the results of the corrected function", "SELECT count(*) = 301 FROM slow WHERE length(padded) = 40")
+func TestDelegated_ASlowFunctionIsNamedAndCanBeReplaced(t *testing.T) {
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, delegatedSchema)
+	r.submit("slow", `SET "sql.delegate.timeout" = '300 ms'; CREATE MATERIALIZED VIEW slow AS SELECT id, padded(name) FROM people`, "--set", "sql.mode=incremental")
+	r.await("the first result", "SELECT count(*) = 300 FROM slow")
+	r.db.Query(t, "INSERT INTO people VALUES (0, '')")
+	r.awaitDescribed("slow", "statement timeout; trying padded(")
+	r.db.Query(t, correctedFunction)
+	r.await("the results of the corrected function", "SELECT count(*) = 301 FROM slow WHERE length(padded) = 40")
 }

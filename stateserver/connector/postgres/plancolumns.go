@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -79,16 +78,6 @@ func (c columnRow) passedOn() *planv1.Type {
 func PlanType(oid int, name string, isEnum bool) *planv1.Type {
 	return columnRow{OID: oid, TypeName: name, Enum: isEnum}.planType()
 }
-
-// ArrayType turns a type of kind OTHER into an array, if its name is that of an array of a built-in kind.
-func ArrayType(t *planv1.Type) *planv1.Type {
-	if array := value.BuiltinArray(modifierInName.ReplaceAllString(t.Name, "")); array != nil {
-		return value.Variant(array, t.Modifier, t.Collation)
-	}
-	return t
-}
-
-var modifierInName = regexp.MustCompile(`\([-\d,]+\)`)
 
 // PlanColumns returns the columns of the table or view with the given OID, in their order.
 func PlanColumns(ctx context.Context, pg *pgconn.PgConn, oid uint32) (all []PlanColumn, _ error) {
