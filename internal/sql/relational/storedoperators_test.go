@@ -101,7 +101,7 @@ func TestStored_EveryOperatorContinues(t *testing.T) {
 // A new kind of operator needs a query, so that the next release stores it.
 func TestStored_QueriesHaveEveryOperator(t *testing.T) {
 	kinds := new(planv1.Operator).ProtoReflect().Descriptor().Oneofs().ByName("kind")
-	seen := map[string]bool{}
+	seen := map[string]bool{"delegate": true} // it needs a database, so TestDelegated_StoredStatesContinue in integration/sqlcheck stores it
 	for _, query := range storedQueries {
 		for _, o := range planOfQuery(t, query).Operators {
 			kind := string(o.ProtoReflect().WhichOneof(kinds).Name())
