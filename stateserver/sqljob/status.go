@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
@@ -37,6 +38,11 @@ func impediment(d *holdfastv1.JobDescription) *holdfastv1.ResultStatus {
 	}
 	if d.GetSummary().GetStatus() != holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 		return statusOf(jobview.Delayed, cmp.Or(d.GetReason().GetMessage(), "the job is starting"))
+	}
+	for _, s := range d.GetSubtasks() {
+		if why := s.GetFlow().GetActivity(); strings.HasPrefix(why, catalog.ErrUnanswered.Error()) {
+			return statusOf(jobview.Delayed, why)
+		}
 	}
 	if held := heldOutput(d); held.GetFailing() {
 		return statusOf(jobview.Failed, held.GetReason()+"; correct or delete the rows on which the query fails")

@@ -40,7 +40,7 @@ func TestDelegated_ASlowFunctionIsNamedAndCanBeReplaced(t *testing.T) {
 	r.submit("slow", `SET "sql.delegate.timeout" = '300 ms'; CREATE MATERIALIZED VIEW slow AS SELECT id, padded(name) FROM people`, "--set", "sql.mode=incremental")
 	r.await("the first result", "SELECT count(*) = 300 FROM slow")
 	r.db.Query(t, "INSERT INTO people VALUES (0, '')")
-	r.awaitDescribed("slow", "statement timeout; trying padded(")
+	r.awaitState("slow", "delayed", "statement timeout; trying padded")
 	r.db.Query(t, correctedFunction)
 	r.await("the results of the corrected function", "SELECT count(*) = 301 FROM slow WHERE length(padded) = 40")
 }

@@ -1,6 +1,7 @@
 package slot
 
 import (
+	"cmp"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,6 +23,7 @@ type progress struct {
 	inHand    *holdfastv1.RecordPlace // the current record; nil if there is none, or if the host does not need it
 	times     taskTimes
 	totals    []*holdfastv1.OperatorTotals
+	wait      string // why the task waits in the middle of a record, or empty
 	// `failed` counts records that failed and did not end the attempt.
 	failed atomic.Uint64
 	// `late` counts records that arrived after all their windows had closed.
@@ -54,6 +56,14 @@ func (p *progress) counted(totals []*holdfastv1.OperatorTotals) {
 	p.totals = totals
 }
 
+// ShowWait lets the heartbeats say why the task waits in the middle of a record. The task ends that with an empty text.
+func (rt *Runtime) ShowWait(why string) {
+	p := &rt.a.slot.session.progress
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.wait = clip(why)
+}
+
 // `end` is called before the reader is closed.
 func (p *progress) end() {
 	p.mu.Lock()
@@ -76,6 +86,7 @@ func (p *progress) report() *holdfastv1.SourceProgress {
 			out.LagMs = new(uint64(max(time.Since(report.CurrentAt), 0).Milliseconds()))
 		}
 	}
+	out.Activity = cmp.Or(p.wait, out.Activity)
 	if p.reader == nil {
 		return out
 	}

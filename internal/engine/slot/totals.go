@@ -24,9 +24,6 @@ type totals struct {
 // the task is being created.
 func (rt *Runtime) CountWith(count func() []*holdfastv1.OperatorTotals) { rt.a.totals.count = count }
 
-// ShareTotals copies the totals for the heartbeats at once, for a task that waits in the middle of a record.
-func (rt *Runtime) ShareTotals() { rt.a.slot.session.progress.counted(rt.a.totals.now()) }
-
 // Noticed reports whether an operator has already issued a notice of this kind in this attempt.
 func (rt *Runtime) Noticed(operatorUID, kind string) bool {
 	return rt.a.totals.noticed(operatorUID, kind)

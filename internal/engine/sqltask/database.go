@@ -18,22 +18,15 @@ type Database interface {
 
 // compute sends a batch until the database has answered it. Meanwhile the job's description says why the chain waits (rule Q63).
 func (t *task) compute(b *catalog.Batch) error {
-	defer t.showWait("")
+	defer t.rt.ShowWait("")
 	for pause := backoff.New(100*time.Millisecond, 10*time.Second); ; {
 		err := t.Database.Compute(t.rt.Context(), b)
 		if !errors.Is(err, catalog.ErrUnanswered) {
 			return err
 		}
-		t.showWait(fmt.Sprintf("%v; trying %.100s again", err, b.Call.GetSql()))
+		t.rt.ShowWait(fmt.Sprintf("%v; trying %.100s again", err, b.Call.GetSql()))
 		if err := t.rt.Pause(pause.Next()); err != nil {
 			return err
 		}
-	}
-}
-
-func (t *task) showWait(why string) {
-	if why != t.unanswered {
-		t.unanswered = why
-		t.rt.ShareTotals()
 	}
 }

@@ -72,8 +72,6 @@ type task struct {
 	stepped time.Time
 	// fromProgram is set if the chain begins with an input of a program's query.
 	fromProgram bool
-	// `unanswered` says why the chain waits for the database, or is empty.
-	unanswered string
 }
 
 // Collect implements slot.Task.
@@ -161,9 +159,6 @@ func (t *task) totals() (all []*holdfastv1.OperatorTotals) {
 		}
 		if counted.Waits {
 			counted.Held = t.waiting()
-		}
-		if t.unanswered != "" {
-			counted.Held = t.unanswered
 		}
 		if counted.Held != "" {
 			totals.Held = &holdfastv1.HeldOutput{Reason: counted.Held, Failing: strings.HasPrefix(counted.Held, tuple.FailingQuery)}
