@@ -65,7 +65,7 @@ type steps struct {
 }
 
 // `rounds` is the number of times a batch is run. The first rounds warm up, and the last `counted` rounds are counted.
-const rounds, counted = 5, 2
+const rounds, counted = 5, 3
 
 // Meter marks the start and the end of the work that is measured.
 type Meter struct {
