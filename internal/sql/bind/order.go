@@ -141,7 +141,7 @@ func (s *selection) limit(q *query, byRank bool) error {
 		s.lastRank.Limit = top.Limit
 	}
 	q.node = logical.New(logical.Top{Top: top}, q.node)
-	for i, key := range q.order {
+	for i, key := range q.order[:min(len(q.order), len(s.stmt.SortClause))] { // a function's ordinality orders rows without ORDER BY
 		err = cmp.Or(err, s.checkRankable(key.Type, scalar.Offset(s.stmt.SortClause[i])))
 	}
 	return cmp.Or(err, checkOwnOrder(top, q.sorted, "LIMIT or OFFSET", scalar.Offset(cmp.Or(s.stmt.LimitCount, s.stmt.LimitOffset))))
