@@ -8,7 +8,10 @@ import (
 
 // MaxSQLOperators and MaxSQLStates replace MaxOperators and MaxStates for a SQL job, which has the operators of all its views. One subtask
 // may have all states, and package keyedstate takes no more than these.
-const MaxSQLOperators, MaxSQLStates = 2048, 4096
+const (
+	MaxSQLOperators = 2048
+	MaxSQLStates    = 4096
+)
 
 // MayBeLarge reports whether a job has the higher limits of a SQL job.
 func MayBeLarge(s *holdfastv1.JobSpec, version uint32) bool {
