@@ -70,7 +70,7 @@ var quickGroups = []group{
 var commitGroups = []group{
 	{
 		name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, variant: true, needs: list("postgres"),
-		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")),
+		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")), limit: 30 * time.Minute,
 	},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Shop_)", needs: list("programs", "postgres")},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), flags: list("-parallel=4"), needs: list("programs", "postgres")},
@@ -131,7 +131,7 @@ var sqlInputs = list("stateserver/connector", "internal/rows", "internal/sql", "
 var clientInputs = list("clients", "proto", "compat", "docs", "examples", "internal/rows", "README.md")
 
 var rotationGroups = []group{
-	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres")},
+	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres"), limit: 30 * time.Minute},
 	{name: "site", tier: rotation, part: 5, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
 	{name: "modules", tier: rotation, part: 5, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
