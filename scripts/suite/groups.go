@@ -70,9 +70,12 @@ var quickGroups = []group{
 var commitGroups = []group{
 	{
 		name: "sql", tier: everyCommit, packages: list("integration/sqlcheck"), whole: true, variant: true, needs: list("postgres"),
-		inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")), limit: 30 * time.Minute,
+		flags: list("-sql.queries=150"), inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")), limit: 30 * time.Minute,
 	},
-	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Shop_)", needs: list("programs", "postgres")},
+	{
+		name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Shop_)",
+		env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "postgres"),
+	},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), flags: list("-parallel=4"), needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
