@@ -36,8 +36,8 @@ func runGenerated(t *testing.T, count uint64, subqueries, windows bool) {
 		}
 	}
 	t.Logf("%d answers compared: %d with rows, %d with an error", answers, filled, held)
-	if filled < answers/2 {
-		t.Errorf("only %d of %d answers had rows, want at least half", filled, answers)
+	if filled < answers/5 { // the share varies with the schema, and a short run has only one
+		t.Errorf("only %d of %d answers had rows, want at least a fifth", filled, answers)
 	}
 }
 

@@ -188,7 +188,7 @@ func TestNoKey_TheTableGetsAnIdentity(t *testing.T) {
 	r := newRigWith(t, harness.Options{Size: 1})
 	r.db.Query(t, strings.Replace(sales, "PRIMARY KEY", "", 1)+"; CREATE TABLE mute (n int); ALTER TABLE mute REPLICA IDENTITY NOTHING")
 	r.refuses("has no primary key", r.command("bare", salesQuery)...)
-	r.refuses("has no primary key", r.command("totals", "CREATE MATERIALIZED VIEW totals AS SELECT * FROM sales, mute")...)
+	r.refuses("has no primary key", r.command("totals", "CREATE MATERIALIZED VIEW totals WITH (mode = 'incremental') AS SELECT * FROM sales, mute")...)
 	r.cluster.CommandLine().Must(r.command("totals", "EXPLAIN "+salesScript)...)
 	r.await("an open transaction", "BEGIN; SELECT true FROM sales")
 	r.refuses("lock timeout", r.command("totals", salesScript)...)
