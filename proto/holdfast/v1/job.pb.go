@@ -5179,7 +5179,11 @@ type ResultStatus struct {
 	// One of building, current, delayed, altered, failed and stopped.
 	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	// Why the results are not current, and what to do. It may quote a value, so it needs the role read-state.
-	Cause         string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	Cause string `protobuf:"bytes,2,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The job's materialized views, sorted by name.
+	Views []*ViewStatus `protobuf:"bytes,3,rep,name=views,proto3" json:"views,omitempty"`
+	// Set while another job serves the database, whose place this one takes when it ends.
+	Standby       bool `protobuf:"varint,4,opt,name=standby,proto3" json:"standby,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5228,6 +5232,118 @@ func (x *ResultStatus) GetCause() string {
 	return ""
 }
 
+func (x *ResultStatus) GetViews() []*ViewStatus {
+	if x != nil {
+		return x.Views
+	}
+	return nil
+}
+
+func (x *ResultStatus) GetStandby() bool {
+	if x != nil {
+		return x.Standby
+	}
+	return false
+}
+
+// ViewStatus describes one materialized view of a SQL job.
+type ViewStatus struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The schema, a dot and the name, without quotes.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// incremental or recomputed. Empty if the view has no plan.
+	Mode string `protobuf:"bytes,2,opt,name=mode,proto3" json:"mode,omitempty"`
+	// As in ResultStatus.
+	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	Cause string `protobuf:"bytes,4,opt,name=cause,proto3" json:"cause,omitempty"`
+	// The age of the oldest change that the view may lack.
+	LagMs uint64 `protobuf:"varint,5,opt,name=lag_ms,json=lagMs,proto3" json:"lag_ms,omitempty"`
+	// The size of the view's table with its indexes, and of the state of its operators. Shared operators count for each of their views.
+	TableBytes    uint64 `protobuf:"varint,6,opt,name=table_bytes,json=tableBytes,proto3" json:"table_bytes,omitempty"`
+	StateBytes    uint64 `protobuf:"varint,7,opt,name=state_bytes,json=stateBytes,proto3" json:"state_bytes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ViewStatus) Reset() {
+	*x = ViewStatus{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ViewStatus) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ViewStatus) ProtoMessage() {}
+
+func (x *ViewStatus) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ViewStatus.ProtoReflect.Descriptor instead.
+func (*ViewStatus) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *ViewStatus) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ViewStatus) GetMode() string {
+	if x != nil {
+		return x.Mode
+	}
+	return ""
+}
+
+func (x *ViewStatus) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *ViewStatus) GetCause() string {
+	if x != nil {
+		return x.Cause
+	}
+	return ""
+}
+
+func (x *ViewStatus) GetLagMs() uint64 {
+	if x != nil {
+		return x.LagMs
+	}
+	return 0
+}
+
+func (x *ViewStatus) GetTableBytes() uint64 {
+	if x != nil {
+		return x.TableBytes
+	}
+	return 0
+}
+
+func (x *ViewStatus) GetStateBytes() uint64 {
+	if x != nil {
+		return x.StateBytes
+	}
+	return 0
+}
+
 type ReadHistoryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A job id or a job name.
@@ -5238,7 +5354,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5250,7 +5366,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5263,7 +5379,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -5289,7 +5405,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5301,7 +5417,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5314,7 +5430,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -5364,7 +5480,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5376,7 +5492,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5389,7 +5505,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -5477,7 +5593,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5489,7 +5605,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5502,7 +5618,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -5543,7 +5659,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5555,7 +5671,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5568,7 +5684,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -5587,7 +5703,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5599,7 +5715,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5612,7 +5728,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -5670,7 +5786,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5682,7 +5798,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5695,7 +5811,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -5855,7 +5971,7 @@ type ReplicationSlot struct {
 
 func (x *ReplicationSlot) Reset() {
 	*x = ReplicationSlot{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5867,7 +5983,7 @@ func (x *ReplicationSlot) String() string {
 func (*ReplicationSlot) ProtoMessage() {}
 
 func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5880,7 +5996,7 @@ func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationSlot.ProtoReflect.Descriptor instead.
 func (*ReplicationSlot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *ReplicationSlot) GetOperatorUid() string {
@@ -5935,7 +6051,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5947,7 +6063,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5960,7 +6076,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *Reading) GetId() string {
@@ -6004,7 +6120,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6016,7 +6132,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6029,7 +6145,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -6061,7 +6177,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6073,7 +6189,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6086,7 +6202,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -6143,7 +6259,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6155,7 +6271,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6168,7 +6284,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -6300,7 +6416,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6312,7 +6428,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6325,7 +6441,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -6504,7 +6620,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6516,7 +6632,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6529,7 +6645,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -6683,7 +6799,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6695,7 +6811,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6708,7 +6824,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -6789,7 +6905,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6801,7 +6917,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6814,7 +6930,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -6956,7 +7072,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6968,7 +7084,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6981,7 +7097,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -7013,7 +7129,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7025,7 +7141,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7038,7 +7154,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *StateSize) GetName() string {
@@ -7096,7 +7212,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7108,7 +7224,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7121,7 +7237,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -7202,7 +7318,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7214,7 +7330,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7227,7 +7343,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -7290,7 +7406,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7302,7 +7418,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7315,7 +7431,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Position) GetTopic() string {
@@ -7388,7 +7504,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7400,7 +7516,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7413,7 +7529,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -7448,7 +7564,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7460,7 +7576,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7473,7 +7589,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -7504,7 +7620,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7516,7 +7632,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7529,7 +7645,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -7562,7 +7678,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7574,7 +7690,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7587,7 +7703,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -7608,7 +7724,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7620,7 +7736,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7633,7 +7749,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -7660,7 +7776,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7672,7 +7788,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7685,7 +7801,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -7715,7 +7831,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7727,7 +7843,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7740,7 +7856,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -7777,7 +7893,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7789,7 +7905,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7802,7 +7918,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -7844,7 +7960,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7856,7 +7972,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7869,7 +7985,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -7919,7 +8035,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7931,7 +8047,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7944,7 +8060,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -7978,7 +8094,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7990,7 +8106,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8003,7 +8119,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -8022,7 +8138,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8034,7 +8150,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8047,7 +8163,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -8066,7 +8182,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8078,7 +8194,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8091,7 +8207,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -8114,7 +8230,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8126,7 +8242,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8139,7 +8255,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -8179,7 +8295,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8191,7 +8307,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8204,7 +8320,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -8225,7 +8341,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8237,7 +8353,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8250,7 +8366,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -8284,7 +8400,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8296,7 +8412,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8309,7 +8425,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -8337,7 +8453,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8349,7 +8465,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8362,7 +8478,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -8390,7 +8506,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8402,7 +8518,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8415,7 +8531,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -8444,7 +8560,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8456,7 +8572,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8469,7 +8585,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -8506,7 +8622,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8518,7 +8634,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8531,7 +8647,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -8595,7 +8711,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8607,7 +8723,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8620,7 +8736,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -8760,7 +8876,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8772,7 +8888,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8785,7 +8901,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -8880,7 +8996,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8892,7 +9008,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8905,7 +9021,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -9064,7 +9180,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9076,7 +9192,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9089,7 +9205,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -9199,7 +9315,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9211,7 +9327,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9224,7 +9340,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -9243,7 +9359,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9255,7 +9371,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9268,7 +9384,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -9292,7 +9408,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9304,7 +9420,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9317,7 +9433,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -9356,7 +9472,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9368,7 +9484,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9381,7 +9497,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 type RedirectSinkRequest struct {
@@ -9403,7 +9519,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9415,7 +9531,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9428,7 +9544,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -9481,7 +9597,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9493,7 +9609,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9506,7 +9622,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 type DiscardOutputRequest struct {
@@ -9525,7 +9641,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9537,7 +9653,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9550,7 +9666,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -9596,7 +9712,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9608,7 +9724,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9621,7 +9737,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 type ReadOutputRequest struct {
@@ -9638,7 +9754,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9650,7 +9766,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9663,7 +9779,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -9706,7 +9822,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9718,7 +9834,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9731,7 +9847,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -9771,7 +9887,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9783,7 +9899,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9796,7 +9912,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -9838,7 +9954,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9850,7 +9966,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9863,7 +9979,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -9892,7 +10008,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9904,7 +10020,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9917,7 +10033,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -9950,7 +10066,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9962,7 +10078,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9975,7 +10091,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -10001,7 +10117,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10013,7 +10129,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10026,7 +10142,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -10080,7 +10196,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10092,7 +10208,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10105,7 +10221,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -10147,7 +10263,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10159,7 +10275,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10172,7 +10288,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -10202,7 +10318,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10214,7 +10330,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10227,7 +10343,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -10274,7 +10390,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10286,7 +10402,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10299,7 +10415,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -10384,7 +10500,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[108]
+	mi := &file_holdfast_v1_job_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10396,7 +10512,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[108]
+	mi := &file_holdfast_v1_job_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10409,7 +10525,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -10428,7 +10544,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[109]
+	mi := &file_holdfast_v1_job_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10440,7 +10556,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[109]
+	mi := &file_holdfast_v1_job_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10453,7 +10569,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{109}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -10477,7 +10593,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[110]
+	mi := &file_holdfast_v1_job_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10489,7 +10605,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[110]
+	mi := &file_holdfast_v1_job_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10502,7 +10618,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{110}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -10543,7 +10659,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[111]
+	mi := &file_holdfast_v1_job_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10555,7 +10671,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[111]
+	mi := &file_holdfast_v1_job_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10568,7 +10684,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{111}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -10586,7 +10702,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[112]
+	mi := &file_holdfast_v1_job_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10598,7 +10714,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[112]
+	mi := &file_holdfast_v1_job_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10611,7 +10727,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{112}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{113}
 }
 
 type SubmitSqlRequest struct {
@@ -10633,14 +10749,16 @@ type SubmitSqlRequest struct {
 	// Instead of running a script, end the SQL job `name`, and drop its state and its replication slots. Its results stay.
 	Remove bool `protobuf:"varint,8,opt,name=remove,proto3" json:"remove,omitempty"`
 	// Replace results even if their topics no longer have the records from which they were computed.
-	AcceptLoss    bool `protobuf:"varint,9,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
+	AcceptLoss bool `protobuf:"varint,9,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
+	// Instead of running a script, maintain the views that `database` declares. `name` is required. From cluster version 13 on.
+	Serve         bool `protobuf:"varint,10,opt,name=serve,proto3" json:"serve,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubmitSqlRequest) Reset() {
 	*x = SubmitSqlRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[113]
+	mi := &file_holdfast_v1_job_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10652,7 +10770,7 @@ func (x *SubmitSqlRequest) String() string {
 func (*SubmitSqlRequest) ProtoMessage() {}
 
 func (x *SubmitSqlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[113]
+	mi := &file_holdfast_v1_job_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10665,7 +10783,7 @@ func (x *SubmitSqlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitSqlRequest.ProtoReflect.Descriptor instead.
 func (*SubmitSqlRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{113}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SubmitSqlRequest) GetText() string {
@@ -10731,6 +10849,13 @@ func (x *SubmitSqlRequest) GetAcceptLoss() bool {
 	return false
 }
 
+func (x *SubmitSqlRequest) GetServe() bool {
+	if x != nil {
+		return x.Serve
+	}
+	return false
+}
+
 type SubmitSqlResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The job's name. Its id is empty if the script has submitted no job.
@@ -10754,7 +10879,7 @@ type SubmitSqlResponse struct {
 
 func (x *SubmitSqlResponse) Reset() {
 	*x = SubmitSqlResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[114]
+	mi := &file_holdfast_v1_job_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10766,7 +10891,7 @@ func (x *SubmitSqlResponse) String() string {
 func (*SubmitSqlResponse) ProtoMessage() {}
 
 func (x *SubmitSqlResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[114]
+	mi := &file_holdfast_v1_job_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10779,7 +10904,7 @@ func (x *SubmitSqlResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitSqlResponse.ProtoReflect.Descriptor instead.
 func (*SubmitSqlResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{114}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SubmitSqlResponse) GetName() string {
@@ -10856,7 +10981,7 @@ type SqlColumn struct {
 
 func (x *SqlColumn) Reset() {
 	*x = SqlColumn{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[115]
+	mi := &file_holdfast_v1_job_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10868,7 +10993,7 @@ func (x *SqlColumn) String() string {
 func (*SqlColumn) ProtoMessage() {}
 
 func (x *SqlColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[115]
+	mi := &file_holdfast_v1_job_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10881,7 +11006,7 @@ func (x *SqlColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqlColumn.ProtoReflect.Descriptor instead.
 func (*SqlColumn) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{115}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SqlColumn) GetName() string {
@@ -10910,7 +11035,7 @@ type VerifySqlRequest struct {
 
 func (x *VerifySqlRequest) Reset() {
 	*x = VerifySqlRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[116]
+	mi := &file_holdfast_v1_job_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10922,7 +11047,7 @@ func (x *VerifySqlRequest) String() string {
 func (*VerifySqlRequest) ProtoMessage() {}
 
 func (x *VerifySqlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[116]
+	mi := &file_holdfast_v1_job_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10935,7 +11060,7 @@ func (x *VerifySqlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySqlRequest.ProtoReflect.Descriptor instead.
 func (*VerifySqlRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{116}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *VerifySqlRequest) GetJob() string {
@@ -10964,7 +11089,7 @@ type VerifySqlResponse struct {
 
 func (x *VerifySqlResponse) Reset() {
 	*x = VerifySqlResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[117]
+	mi := &file_holdfast_v1_job_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10976,7 +11101,7 @@ func (x *VerifySqlResponse) String() string {
 func (*VerifySqlResponse) ProtoMessage() {}
 
 func (x *VerifySqlResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[117]
+	mi := &file_holdfast_v1_job_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10989,7 +11114,7 @@ func (x *VerifySqlResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySqlResponse.ProtoReflect.Descriptor instead.
 func (*VerifySqlResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{117}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *VerifySqlResponse) GetPosition() string {
@@ -11027,7 +11152,7 @@ type VerifiedView struct {
 
 func (x *VerifiedView) Reset() {
 	*x = VerifiedView{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[118]
+	mi := &file_holdfast_v1_job_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11039,7 +11164,7 @@ func (x *VerifiedView) String() string {
 func (*VerifiedView) ProtoMessage() {}
 
 func (x *VerifiedView) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[118]
+	mi := &file_holdfast_v1_job_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11052,7 +11177,7 @@ func (x *VerifiedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifiedView.ProtoReflect.Descriptor instead.
 func (*VerifiedView) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{118}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *VerifiedView) GetName() string {
@@ -11123,7 +11248,7 @@ type DifferingRow struct {
 
 func (x *DifferingRow) Reset() {
 	*x = DifferingRow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[119]
+	mi := &file_holdfast_v1_job_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11135,7 +11260,7 @@ func (x *DifferingRow) String() string {
 func (*DifferingRow) ProtoMessage() {}
 
 func (x *DifferingRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[119]
+	mi := &file_holdfast_v1_job_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11148,7 +11273,7 @@ func (x *DifferingRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DifferingRow.ProtoReflect.Descriptor instead.
 func (*DifferingRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{119}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *DifferingRow) GetExtra() bool {
@@ -11544,10 +11669,23 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x03lag\x18[ \x01(\x03H\x01R\x03lag\x88\x01\x01\x124\n" +
 	"\aresults\x18\xaa\x01 \x01(\v2\x19.holdfast.v1.ResultStatusR\aresultsB\x15\n" +
 	"\x13_records_per_secondB\x06\n" +
-	"\x04_lag\":\n" +
+	"\x04_lag\"\x83\x01\n" +
 	"\fResultStatus\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
-	"\x05cause\x18\x02 \x01(\tR\x05cause\"&\n" +
+	"\x05cause\x18\x02 \x01(\tR\x05cause\x12-\n" +
+	"\x05views\x18\x03 \x03(\v2\x17.holdfast.v1.ViewStatusR\x05views\x12\x18\n" +
+	"\astandby\x18\x04 \x01(\bR\astandby\"\xb9\x01\n" +
+	"\n" +
+	"ViewStatus\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04mode\x18\x02 \x01(\tR\x04mode\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x14\n" +
+	"\x05cause\x18\x04 \x01(\tR\x05cause\x12\x15\n" +
+	"\x06lag_ms\x18\x05 \x01(\x04R\x05lagMs\x12\x1f\n" +
+	"\vtable_bytes\x18\x06 \x01(\x04R\n" +
+	"tableBytes\x12\x1f\n" +
+	"\vstate_bytes\x18\a \x01(\x04R\n" +
+	"stateBytes\"&\n" +
 	"\x12ReadHistoryRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\"\x8f\x01\n" +
 	"\x13ReadHistoryResponse\x120\n" +
@@ -12047,7 +12185,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18ReportProcessExitRequest\x12\x1d\n" +
 	"\n" +
 	"process_id\x18\x01 \x01(\tR\tprocessId\"\x1b\n" +
-	"\x19ReportProcessExitResponse\"\xd6\x03\n" +
+	"\x19ReportProcessExitResponse\"\xec\x03\n" +
 	"\x10SubmitSqlRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12G\n" +
@@ -12059,7 +12197,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"request_id\x18\a \x01(\tR\trequestId\x12\x16\n" +
 	"\x06remove\x18\b \x01(\bR\x06remove\x12\x1f\n" +
 	"\vaccept_loss\x18\t \x01(\bR\n" +
-	"acceptLoss\x1a;\n" +
+	"acceptLoss\x12\x14\n" +
+	"\x05serve\x18\n" +
+	" \x01(\bR\x05serve\x1a;\n" +
 	"\rDatabaseEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -12277,7 +12417,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 24)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 132)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 133)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -12346,105 +12486,106 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*ListResponse)(nil),               // 64: holdfast.v1.ListResponse
 	(*JobSummary)(nil),                 // 65: holdfast.v1.JobSummary
 	(*ResultStatus)(nil),               // 66: holdfast.v1.ResultStatus
-	(*ReadHistoryRequest)(nil),         // 67: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 68: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 69: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 70: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 71: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 72: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 73: holdfast.v1.JobDescription
-	(*ReplicationSlot)(nil),            // 74: holdfast.v1.ReplicationSlot
-	(*Reading)(nil),                    // 75: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 76: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 77: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 78: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 79: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 80: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 81: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 82: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 83: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 84: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 85: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 86: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 87: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 88: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 89: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 90: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 91: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 92: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 93: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 94: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 95: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 96: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 97: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 98: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 99: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 100: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 101: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 102: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 103: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 104: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 105: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 106: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 107: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 108: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 109: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 110: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 111: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 112: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 113: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 114: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 115: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 116: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 117: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 118: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 119: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 120: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 121: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 122: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 123: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 124: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 125: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 126: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 127: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 128: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 129: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 130: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 131: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 132: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 133: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 134: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 135: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 136: holdfast.v1.ReportProcessExitResponse
-	(*SubmitSqlRequest)(nil),           // 137: holdfast.v1.SubmitSqlRequest
-	(*SubmitSqlResponse)(nil),          // 138: holdfast.v1.SubmitSqlResponse
-	(*SqlColumn)(nil),                  // 139: holdfast.v1.SqlColumn
-	(*VerifySqlRequest)(nil),           // 140: holdfast.v1.VerifySqlRequest
-	(*VerifySqlResponse)(nil),          // 141: holdfast.v1.VerifySqlResponse
-	(*VerifiedView)(nil),               // 142: holdfast.v1.VerifiedView
-	(*DifferingRow)(nil),               // 143: holdfast.v1.DifferingRow
-	nil,                                // 144: holdfast.v1.Operator.SchemasEntry
-	nil,                                // 145: holdfast.v1.SqlScript.SettingsEntry
-	nil,                                // 146: holdfast.v1.SqlScript.OverridesEntry
-	nil,                                // 147: holdfast.v1.SqlScript.DatabaseEntry
-	nil,                                // 148: holdfast.v1.BuiltIn.PropertiesEntry
-	nil,                                // 149: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 150: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 151: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 152: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 153: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	nil,                                // 154: holdfast.v1.SubmitSqlRequest.DatabaseEntry
-	nil,                                // 155: holdfast.v1.SubmitSqlRequest.SettingsEntry
-	(*Error)(nil),                      // 156: holdfast.v1.Error
-	(*Usage)(nil),                      // 157: holdfast.v1.Usage
-	(*Process)(nil),                    // 158: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 159: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 160: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 161: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 162: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 163: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 164: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 165: holdfast.v1.ReadLogsResponse
+	(*ViewStatus)(nil),                 // 67: holdfast.v1.ViewStatus
+	(*ReadHistoryRequest)(nil),         // 68: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 69: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 70: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 71: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 72: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 73: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 74: holdfast.v1.JobDescription
+	(*ReplicationSlot)(nil),            // 75: holdfast.v1.ReplicationSlot
+	(*Reading)(nil),                    // 76: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 77: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 78: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 79: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 80: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 81: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 82: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 83: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 84: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 85: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 86: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 87: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 88: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 89: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 90: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 91: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 92: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 93: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 94: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 95: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 96: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 97: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 98: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 99: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 100: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 101: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 102: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 103: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 104: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 105: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 106: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 107: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 108: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 109: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 110: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 111: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 112: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 113: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 114: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 115: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 116: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 117: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 118: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 119: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 120: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 121: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 122: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 123: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 124: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 125: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 126: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 127: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 128: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 129: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 130: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 131: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 132: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 133: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 134: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 135: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 136: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 137: holdfast.v1.ReportProcessExitResponse
+	(*SubmitSqlRequest)(nil),           // 138: holdfast.v1.SubmitSqlRequest
+	(*SubmitSqlResponse)(nil),          // 139: holdfast.v1.SubmitSqlResponse
+	(*SqlColumn)(nil),                  // 140: holdfast.v1.SqlColumn
+	(*VerifySqlRequest)(nil),           // 141: holdfast.v1.VerifySqlRequest
+	(*VerifySqlResponse)(nil),          // 142: holdfast.v1.VerifySqlResponse
+	(*VerifiedView)(nil),               // 143: holdfast.v1.VerifiedView
+	(*DifferingRow)(nil),               // 144: holdfast.v1.DifferingRow
+	nil,                                // 145: holdfast.v1.Operator.SchemasEntry
+	nil,                                // 146: holdfast.v1.SqlScript.SettingsEntry
+	nil,                                // 147: holdfast.v1.SqlScript.OverridesEntry
+	nil,                                // 148: holdfast.v1.SqlScript.DatabaseEntry
+	nil,                                // 149: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 150: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 151: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 152: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 153: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 154: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	nil,                                // 155: holdfast.v1.SubmitSqlRequest.DatabaseEntry
+	nil,                                // 156: holdfast.v1.SubmitSqlRequest.SettingsEntry
+	(*Error)(nil),                      // 157: holdfast.v1.Error
+	(*Usage)(nil),                      // 158: holdfast.v1.Usage
+	(*Process)(nil),                    // 159: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 160: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 161: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 162: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 163: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 164: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 165: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 166: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	25,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -12461,14 +12602,14 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	36,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
 	30,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
 	29,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
-	144, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
+	145, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
 	28,  // 15: holdfast.v1.Operator.hold:type_name -> holdfast.v1.Hold
 	26,  // 16: holdfast.v1.Operator.sql:type_name -> holdfast.v1.SqlOperator
 	27,  // 17: holdfast.v1.SqlOperator.script:type_name -> holdfast.v1.SqlScript
-	145, // 18: holdfast.v1.SqlScript.settings:type_name -> holdfast.v1.SqlScript.SettingsEntry
-	146, // 19: holdfast.v1.SqlScript.overrides:type_name -> holdfast.v1.SqlScript.OverridesEntry
-	147, // 20: holdfast.v1.SqlScript.database:type_name -> holdfast.v1.SqlScript.DatabaseEntry
-	148, // 21: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	146, // 18: holdfast.v1.SqlScript.settings:type_name -> holdfast.v1.SqlScript.SettingsEntry
+	147, // 19: holdfast.v1.SqlScript.overrides:type_name -> holdfast.v1.SqlScript.OverridesEntry
+	148, // 20: holdfast.v1.SqlScript.database:type_name -> holdfast.v1.SqlScript.DatabaseEntry
+	149, // 21: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
 	1,   // 22: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
 	31,  // 23: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
 	32,  // 24: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
@@ -12483,10 +12624,10 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	41,  // 33: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	6,   // 34: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	7,   // 35: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	149, // 36: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	150, // 36: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	45,  // 37: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
 	8,   // 38: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	150, // 39: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	151, // 39: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	47,  // 40: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
 	11,  // 41: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	9,   // 42: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
@@ -12495,7 +12636,7 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	51,  // 45: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
 	53,  // 46: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
 	52,  // 47: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	151, // 48: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	152, // 48: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
 	24,  // 49: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
 	56,  // 50: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
 	15,  // 51: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
@@ -12512,144 +12653,145 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	65,  // 62: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
 	12,  // 63: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
 	66,  // 64: holdfast.v1.JobSummary.results:type_name -> holdfast.v1.ResultStatus
-	69,  // 65: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	70,  // 66: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	12,  // 67: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	16,  // 68: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	85,  // 69: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	73,  // 70: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	65,  // 71: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	24,  // 72: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	80,  // 73: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	156, // 74: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	85,  // 75: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	86,  // 76: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	79,  // 77: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	78,  // 78: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	77,  // 79: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	33,  // 80: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	39,  // 81: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	157, // 82: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	158, // 83: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	75,  // 84: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	74,  // 85: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
-	58,  // 86: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	76,  // 87: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	17,  // 88: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	156, // 89: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	156, // 90: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	47,  // 91: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	13,  // 92: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	87,  // 93: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	84,  // 94: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	82,  // 95: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	81,  // 96: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	83,  // 97: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	33,  // 98: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	159, // 99: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	156, // 100: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	18,  // 101: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	12,  // 102: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	12,  // 103: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	19,  // 104: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	109, // 105: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	156, // 106: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	109, // 107: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	86,  // 108: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	107, // 109: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	109, // 110: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	106, // 111: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	108, // 112: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	108, // 113: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	108, // 114: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	20,  // 115: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	21,  // 116: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	111, // 117: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	156, // 118: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	22,  // 119: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	23,  // 120: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	156, // 121: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	87,  // 122: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	112, // 123: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	110, // 124: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	39,  // 125: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	33,  // 126: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	73,  // 127: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	152, // 128: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	153, // 129: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	131, // 130: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	130, // 131: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	132, // 132: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	87,  // 133: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	134, // 134: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	154, // 135: holdfast.v1.SubmitSqlRequest.database:type_name -> holdfast.v1.SubmitSqlRequest.DatabaseEntry
-	155, // 136: holdfast.v1.SubmitSqlRequest.settings:type_name -> holdfast.v1.SubmitSqlRequest.SettingsEntry
-	139, // 137: holdfast.v1.SubmitSqlResponse.columns:type_name -> holdfast.v1.SqlColumn
-	142, // 138: holdfast.v1.VerifySqlResponse.views:type_name -> holdfast.v1.VerifiedView
-	143, // 139: holdfast.v1.VerifiedView.differences:type_name -> holdfast.v1.DifferingRow
-	55,  // 140: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	137, // 141: holdfast.v1.JobService.SubmitSql:input_type -> holdfast.v1.SubmitSqlRequest
-	140, // 142: holdfast.v1.JobService.VerifySql:input_type -> holdfast.v1.VerifySqlRequest
-	59,  // 143: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	63,  // 144: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	71,  // 145: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	67,  // 146: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	88,  // 147: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	90,  // 148: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	96,  // 149: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	94,  // 150: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	98,  // 151: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	92,  // 152: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	100, // 153: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	102, // 154: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	104, // 155: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	113, // 156: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	160, // 157: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	161, // 158: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	162, // 159: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	115, // 160: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	117, // 161: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	119, // 162: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	121, // 163: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	123, // 164: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	125, // 165: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	127, // 166: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	128, // 167: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	135, // 168: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	57,  // 169: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	138, // 170: holdfast.v1.JobService.SubmitSql:output_type -> holdfast.v1.SubmitSqlResponse
-	141, // 171: holdfast.v1.JobService.VerifySql:output_type -> holdfast.v1.VerifySqlResponse
-	61,  // 172: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	64,  // 173: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	72,  // 174: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	68,  // 175: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	89,  // 176: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	91,  // 177: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	97,  // 178: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	95,  // 179: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	99,  // 180: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	93,  // 181: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	101, // 182: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	103, // 183: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	105, // 184: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	114, // 185: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	163, // 186: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	164, // 187: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	165, // 188: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	116, // 189: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	118, // 190: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	120, // 191: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	122, // 192: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	124, // 193: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	126, // 194: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	133, // 195: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	129, // 196: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	136, // 197: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	169, // [169:198] is the sub-list for method output_type
-	140, // [140:169] is the sub-list for method input_type
-	140, // [140:140] is the sub-list for extension type_name
-	140, // [140:140] is the sub-list for extension extendee
-	0,   // [0:140] is the sub-list for field type_name
+	67,  // 65: holdfast.v1.ResultStatus.views:type_name -> holdfast.v1.ViewStatus
+	70,  // 66: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	71,  // 67: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	12,  // 68: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	16,  // 69: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	86,  // 70: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	74,  // 71: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	65,  // 72: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	24,  // 73: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	81,  // 74: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	157, // 75: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	86,  // 76: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	87,  // 77: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	80,  // 78: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	79,  // 79: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	78,  // 80: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	33,  // 81: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	39,  // 82: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	158, // 83: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	159, // 84: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	76,  // 85: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	75,  // 86: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
+	58,  // 87: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	77,  // 88: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	17,  // 89: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	157, // 90: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	157, // 91: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	47,  // 92: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	13,  // 93: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	88,  // 94: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	85,  // 95: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	83,  // 96: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	82,  // 97: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	84,  // 98: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	33,  // 99: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	160, // 100: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	157, // 101: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	18,  // 102: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	12,  // 103: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	12,  // 104: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	19,  // 105: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	110, // 106: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	157, // 107: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	110, // 108: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	87,  // 109: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	108, // 110: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	110, // 111: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	107, // 112: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	109, // 113: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	109, // 114: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	109, // 115: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	20,  // 116: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	21,  // 117: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	112, // 118: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	157, // 119: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	22,  // 120: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	23,  // 121: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	157, // 122: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	88,  // 123: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	113, // 124: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	111, // 125: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	39,  // 126: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	33,  // 127: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	74,  // 128: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	153, // 129: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	154, // 130: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	132, // 131: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	131, // 132: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	133, // 133: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	88,  // 134: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	135, // 135: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	155, // 136: holdfast.v1.SubmitSqlRequest.database:type_name -> holdfast.v1.SubmitSqlRequest.DatabaseEntry
+	156, // 137: holdfast.v1.SubmitSqlRequest.settings:type_name -> holdfast.v1.SubmitSqlRequest.SettingsEntry
+	140, // 138: holdfast.v1.SubmitSqlResponse.columns:type_name -> holdfast.v1.SqlColumn
+	143, // 139: holdfast.v1.VerifySqlResponse.views:type_name -> holdfast.v1.VerifiedView
+	144, // 140: holdfast.v1.VerifiedView.differences:type_name -> holdfast.v1.DifferingRow
+	55,  // 141: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	138, // 142: holdfast.v1.JobService.SubmitSql:input_type -> holdfast.v1.SubmitSqlRequest
+	141, // 143: holdfast.v1.JobService.VerifySql:input_type -> holdfast.v1.VerifySqlRequest
+	59,  // 144: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	63,  // 145: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	72,  // 146: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	68,  // 147: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	89,  // 148: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	91,  // 149: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	97,  // 150: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	95,  // 151: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	99,  // 152: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	93,  // 153: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	101, // 154: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	103, // 155: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	105, // 156: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	114, // 157: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	161, // 158: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	162, // 159: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	163, // 160: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	116, // 161: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	118, // 162: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	120, // 163: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	122, // 164: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	124, // 165: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	126, // 166: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	128, // 167: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	129, // 168: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	136, // 169: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	57,  // 170: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	139, // 171: holdfast.v1.JobService.SubmitSql:output_type -> holdfast.v1.SubmitSqlResponse
+	142, // 172: holdfast.v1.JobService.VerifySql:output_type -> holdfast.v1.VerifySqlResponse
+	61,  // 173: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	64,  // 174: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	73,  // 175: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	69,  // 176: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	90,  // 177: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	92,  // 178: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	98,  // 179: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	96,  // 180: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	100, // 181: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	94,  // 182: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	102, // 183: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	104, // 184: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	106, // 185: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	115, // 186: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	164, // 187: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	165, // 188: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	166, // 189: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	117, // 190: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	119, // 191: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	121, // 192: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	123, // 193: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	125, // 194: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	127, // 195: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	134, // 196: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	130, // 197: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	137, // 198: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	170, // [170:199] is the sub-list for method output_type
+	141, // [141:170] is the sub-list for method input_type
+	141, // [141:141] is the sub-list for extension type_name
+	141, // [141:141] is the sub-list for extension extendee
+	0,   // [0:141] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -12667,14 +12809,14 @@ func file_holdfast_v1_job_proto_init() {
 		(*RestartStrategy_FailureRate)(nil),
 	}
 	file_holdfast_v1_job_proto_msgTypes[41].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[45].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[50].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[56].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[58].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[63].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[88].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[98].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[107].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[46].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[51].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[57].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[59].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[64].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[89].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[99].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[108].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -12686,7 +12828,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      24,
-			NumMessages:   132,
+			NumMessages:   133,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

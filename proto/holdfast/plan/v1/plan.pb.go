@@ -1094,7 +1094,11 @@ type Operator struct {
 	//	*Operator_Clock
 	//	*Operator_Window
 	//	*Operator_Delegate
-	Kind          isOperator_Kind `protobuf_oneof:"kind"`
+	Kind isOperator_Kind `protobuf_oneof:"kind"`
+	// The id of the build to which the operator belongs. Empty if it is shared, or part of a job's first plan.
+	Build string `protobuf:"bytes,100,opt,name=build,proto3" json:"build,omitempty"`
+	// Replaces the plan's session in the operator and its inputs. It may be unset.
+	Session       *Session `protobuf:"bytes,101,opt,name=session,proto3" json:"session,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1284,6 +1288,20 @@ func (x *Operator) GetDelegate() *Delegate {
 	return nil
 }
 
+func (x *Operator) GetBuild() string {
+	if x != nil {
+		return x.Build
+	}
+	return ""
+}
+
+func (x *Operator) GetSession() *Session {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
 type isOperator_Kind interface {
 	isOperator_Kind()
 }
@@ -1363,7 +1381,9 @@ type Input struct {
 	Steps    []*Step `protobuf:"bytes,3,rep,name=steps,proto3" json:"steps,omitempty"`
 	// For a join or a lookup, 0 is left and 1 is right. For a gate, this is the index of the result. Inputs of the same side form a
 	// UNION ALL.
-	Side          uint32 `protobuf:"varint,4,opt,name=side,proto3" json:"side,omitempty"`
+	Side uint32 `protobuf:"varint,4,opt,name=side,proto3" json:"side,omitempty"`
+	// Set if the sender is a table that had rows before this edge existed. Edges with the same name get those rows together.
+	Replay        string `protobuf:"bytes,100,opt,name=replay,proto3" json:"replay,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1424,6 +1444,13 @@ func (x *Input) GetSide() uint32 {
 		return x.Side
 	}
 	return 0
+}
+
+func (x *Input) GetReplay() string {
+	if x != nil {
+		return x.Replay
+	}
+	return ""
 }
 
 type Step struct {
@@ -1743,6 +1770,10 @@ type Source struct {
 	Assumptions *Assumptions `protobuf:"bytes,6,opt,name=assumptions,proto3" json:"assumptions,omitempty"`
 	// Set if the relations are the results of queries that PostgreSQL runs.
 	Recomputation *Recomputation `protobuf:"bytes,80,opt,name=recomputation,proto3" json:"recomputation,omitempty"`
+	// If set, a table of PostgreSQL that is being read holds only its own readers.
+	Separate bool `protobuf:"varint,100,opt,name=separate,proto3" json:"separate,omitempty"`
+	// If set, the same applies to a relation that no longer fits the database. Otherwise that suspends the job.
+	Independent   bool `protobuf:"varint,101,opt,name=independent,proto3" json:"independent,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1833,6 +1864,20 @@ func (x *Source) GetRecomputation() *Recomputation {
 	return nil
 }
 
+func (x *Source) GetSeparate() bool {
+	if x != nil {
+		return x.Separate
+	}
+	return false
+}
+
+func (x *Source) GetIndependent() bool {
+	if x != nil {
+		return x.Independent
+	}
+	return false
+}
+
 // Recomputation has the recomputed views of a job.
 type Recomputation struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1918,7 +1963,9 @@ type Query struct {
 	// Why the query runs at intervals. Empty if it runs only when an input has changed.
 	Periodic string `protobuf:"bytes,4,opt,name=periodic,proto3" json:"periodic,omitempty"`
 	// Why the view is not incremental.
-	Reasons       []string `protobuf:"bytes,5,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	Reasons []string `protobuf:"bytes,5,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// Set if the query runs as the owner of a declared view.
+	Declaration   *Declaration `protobuf:"bytes,100,opt,name=declaration,proto3" json:"declaration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1984,6 +2031,13 @@ func (x *Query) GetPeriodic() string {
 func (x *Query) GetReasons() []string {
 	if x != nil {
 		return x.Reasons
+	}
+	return nil
+}
+
+func (x *Query) GetDeclaration() *Declaration {
+	if x != nil {
+		return x.Declaration
 	}
 	return nil
 }
@@ -2202,7 +2256,13 @@ type Relation struct {
 	// The relation has only a table's own rows. These are the quoted names, with their schemas, of the tables that inherit directly from it.
 	Children []string `protobuf:"bytes,50,rep,name=children,proto3" json:"children,omitempty"`
 	// Set if all queries read the table with ONLY, so that its children do not matter.
-	Only          bool `protobuf:"varint,51,opt,name=only,proto3" json:"only,omitempty"`
+	Only bool `protobuf:"varint,51,opt,name=only,proto3" json:"only,omitempty"`
+	// The other fields are for a separate source. `id` tells apart the relations with one name, and is empty in a job's first plan.
+	Id string `protobuf:"bytes,100,opt,name=id,proto3" json:"id,omitempty"`
+	// If set, the relation has no rows. It holds its reader while the premises are false.
+	Premises *Premises `protobuf:"bytes,101,opt,name=premises,proto3" json:"premises,omitempty"`
+	// If set, the relation is the result of the only query in it.
+	Recomputation *Recomputation `protobuf:"bytes,102,opt,name=recomputation,proto3" json:"recomputation,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2305,6 +2365,27 @@ func (x *Relation) GetOnly() bool {
 		return x.Only
 	}
 	return false
+}
+
+func (x *Relation) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Relation) GetPremises() *Premises {
+	if x != nil {
+		return x.Premises
+	}
+	return nil
+}
+
+func (x *Relation) GetRecomputation() *Recomputation {
+	if x != nil {
+		return x.Recomputation
+	}
+	return nil
 }
 
 // Table keeps the rows of a changing relation, and turns its changes into weights. For PostgreSQL it must be single.
@@ -3142,7 +3223,9 @@ type Delegate struct {
 	Calls       []*DelegatedCall `protobuf:"bytes,4,rep,name=calls,proto3" json:"calls,omitempty"`
 	// If set, there are no calls. The operator emits the rows of each partition up to the limit, each followed by its dense rank as a
 	// bigint. Without a partition it must be single.
-	Top           *Top `protobuf:"bytes,5,opt,name=top,proto3" json:"top,omitempty"`
+	Top *Top `protobuf:"bytes,5,opt,name=top,proto3" json:"top,omitempty"`
+	// Set if the calls run as the owner of a declared view.
+	Declaration   *Declaration `protobuf:"bytes,100,opt,name=declaration,proto3" json:"declaration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3208,6 +3291,13 @@ func (x *Delegate) GetCalls() []*DelegatedCall {
 func (x *Delegate) GetTop() *Top {
 	if x != nil {
 		return x.Top
+	}
+	return nil
+}
+
+func (x *Delegate) GetDeclaration() *Declaration {
+	if x != nil {
+		return x.Declaration
 	}
 	return nil
 }
@@ -3740,7 +3830,15 @@ type Gate struct {
 	// Only PostgreSQL takes more than one result.
 	Results []*Result `protobuf:"bytes,3,rep,name=results,proto3" json:"results,omitempty"`
 	// If set, rows pass at once. They must only append, without a key or an order, and no source before the gate may be PostgreSQL.
-	Direct        bool `protobuf:"varint,4,opt,name=direct,proto3" json:"direct,omitempty"`
+	Direct bool `protobuf:"varint,4,opt,name=direct,proto3" json:"direct,omitempty"`
+	// Set if each result has a build, with its own token and position. It stays the same until the whole job is rebuilt.
+	Series string `protobuf:"bytes,100,opt,name=series,proto3" json:"series,omitempty"`
+	// If set, a hold delays only the results that it reaches. An input whose side is the number of results may bring the job's position.
+	Independent bool `protobuf:"varint,101,opt,name=independent,proto3" json:"independent,omitempty"`
+	// Set if the database declares the results.
+	Declared bool `protobuf:"varint,102,opt,name=declared,proto3" json:"declared,omitempty"`
+	// The numbers of the builds that the previous plan had, and this one lacks.
+	Retired       []int64 `protobuf:"varint,103,rep,packed,name=retired,proto3" json:"retired,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3803,6 +3901,34 @@ func (x *Gate) GetDirect() bool {
 	return false
 }
 
+func (x *Gate) GetSeries() string {
+	if x != nil {
+		return x.Series
+	}
+	return ""
+}
+
+func (x *Gate) GetIndependent() bool {
+	if x != nil {
+		return x.Independent
+	}
+	return false
+}
+
+func (x *Gate) GetDeclared() bool {
+	if x != nil {
+		return x.Declared
+	}
+	return false
+}
+
+func (x *Gate) GetRetired() []int64 {
+	if x != nil {
+		return x.Retired
+	}
+	return nil
+}
+
 type Result struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// As in Relation.
@@ -3820,7 +3946,9 @@ type Result struct {
 	// Set for a materialized view, whose table Holdfast creates and owns.
 	Owned bool `protobuf:"varint,7,opt,name=owned,proto3" json:"owned,omitempty"`
 	// The order of the rows within one release, for a result without a key.
-	Order         []*SortKey `protobuf:"bytes,8,rep,name=order,proto3" json:"order,omitempty"`
+	Order []*SortKey `protobuf:"bytes,8,rep,name=order,proto3" json:"order,omitempty"`
+	// Set if the gate has a series.
+	Build         *Build `protobuf:"bytes,100,opt,name=build,proto3" json:"build,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3911,6 +4039,238 @@ func (x *Result) GetOrder() []*SortKey {
 	return nil
 }
 
+func (x *Result) GetBuild() *Build {
+	if x != nil {
+		return x.Build
+	}
+	return nil
+}
+
+// Build is one computation of a view, from its first row on.
+type Build struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// No other build ever has this id.
+	Id string `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// The key of the result's state in the gate.
+	Number int64 `protobuf:"varint,2,opt,name=number,proto3" json:"number,omitempty"`
+	// Set for a result of a job's first plan, which continues the token that all its results had in common.
+	Inherited bool `protobuf:"varint,3,opt,name=inherited,proto3" json:"inherited,omitempty"`
+	// Changes with the view's definition.
+	Version string `protobuf:"bytes,4,opt,name=version,proto3" json:"version,omitempty"`
+	// The id of a build that maintains the same table until this one has its first result, or empty.
+	Replaces string `protobuf:"bytes,5,opt,name=replaces,proto3" json:"replaces,omitempty"`
+	// The first result waits for this position of the database's log.
+	NotBefore uint64 `protobuf:"varint,6,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
+	// Replaces the plan's session in the result's inputs. It may be unset.
+	Session       *Session     `protobuf:"bytes,7,opt,name=session,proto3" json:"session,omitempty"`
+	Declaration   *Declaration `protobuf:"bytes,8,opt,name=declaration,proto3" json:"declaration,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Build) Reset() {
+	*x = Build{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Build) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Build) ProtoMessage() {}
+
+func (x *Build) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Build.ProtoReflect.Descriptor instead.
+func (*Build) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *Build) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Build) GetNumber() int64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *Build) GetInherited() bool {
+	if x != nil {
+		return x.Inherited
+	}
+	return false
+}
+
+func (x *Build) GetVersion() string {
+	if x != nil {
+		return x.Version
+	}
+	return ""
+}
+
+func (x *Build) GetReplaces() string {
+	if x != nil {
+		return x.Replaces
+	}
+	return ""
+}
+
+func (x *Build) GetNotBefore() uint64 {
+	if x != nil {
+		return x.NotBefore
+	}
+	return 0
+}
+
+func (x *Build) GetSession() *Session {
+	if x != nil {
+		return x.Session
+	}
+	return nil
+}
+
+func (x *Build) GetDeclaration() *Declaration {
+	if x != nil {
+		return x.Declaration
+	}
+	return nil
+}
+
+// Declaration refers to a view that its database declares.
+type Declaration struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Id    string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	// Changes whenever anybody but the job writes the view's table.
+	Token string `protobuf:"bytes,2,opt,name=token,proto3" json:"token,omitempty"`
+	// The role that owns the view.
+	Owner         string `protobuf:"bytes,3,opt,name=owner,proto3" json:"owner,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Declaration) Reset() {
+	*x = Declaration{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Declaration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Declaration) ProtoMessage() {}
+
+func (x *Declaration) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
+func (*Declaration) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{44}
+}
+
+func (x *Declaration) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Declaration) GetToken() string {
+	if x != nil {
+		return x.Token
+	}
+	return ""
+}
+
+func (x *Declaration) GetOwner() string {
+	if x != nil {
+		return x.Owner
+	}
+	return ""
+}
+
+// Premises has what one view assumes of its database, as in Source.
+type Premises struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A view with an empty digest may have any definition.
+	Views         map[string]string `protobuf:"bytes,1,rep,name=views,proto3" json:"views,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Assumptions   *Assumptions      `protobuf:"bytes,2,opt,name=assumptions,proto3" json:"assumptions,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Premises) Reset() {
+	*x = Premises{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Premises) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Premises) ProtoMessage() {}
+
+func (x *Premises) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Premises.ProtoReflect.Descriptor instead.
+func (*Premises) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{45}
+}
+
+func (x *Premises) GetViews() map[string]string {
+	if x != nil {
+		return x.Views
+	}
+	return nil
+}
+
+func (x *Premises) GetAssumptions() *Assumptions {
+	if x != nil {
+		return x.Assumptions
+	}
+	return nil
+}
+
 var File_holdfast_plan_v1_plan_proto protoreflect.FileDescriptor
 
 const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
@@ -3960,7 +4320,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x05field\x18\x04 \x03(\tR\x05field\x12\x1a\n" +
 	"\binferred\x18\x05 \x01(\bR\binferred\x12\x1a\n" +
 	"\bmetadata\x18- \x01(\tR\bmetadata\x12\x17\n" +
-	"\aas_text\x18< \x01(\bR\x06asText\"\xa9\x06\n" +
+	"\aas_text\x18< \x01(\bR\x06asText\"\xf4\x06\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12/\n" +
@@ -3980,13 +4340,16 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\bsessions\x18\x1a \x01(\v2\x1a.holdfast.plan.v1.SessionsH\x00R\bsessions\x12/\n" +
 	"\x05clock\x18\x1b \x01(\v2\x17.holdfast.plan.v1.ClockH\x00R\x05clock\x122\n" +
 	"\x06window\x18( \x01(\v2\x18.holdfast.plan.v1.WindowH\x00R\x06window\x128\n" +
-	"\bdelegate\x18F \x01(\v2\x1a.holdfast.plan.v1.DelegateH\x00R\bdelegateB\x06\n" +
-	"\x04kind\"\x81\x01\n" +
+	"\bdelegate\x18F \x01(\v2\x1a.holdfast.plan.v1.DelegateH\x00R\bdelegate\x12\x14\n" +
+	"\x05build\x18d \x01(\tR\x05build\x123\n" +
+	"\asession\x18e \x01(\v2\x19.holdfast.plan.v1.SessionR\asessionB\x06\n" +
+	"\x04kind\"\x99\x01\n" +
 	"\x05Input\x12\x1a\n" +
 	"\boperator\x18\x01 \x01(\rR\boperator\x12\x1a\n" +
 	"\brelation\x18\x02 \x01(\rR\brelation\x12,\n" +
 	"\x05steps\x18\x03 \x03(\v2\x16.holdfast.plan.v1.StepR\x05steps\x12\x12\n" +
-	"\x04side\x18\x04 \x01(\rR\x04side\"\x84\x02\n" +
+	"\x04side\x18\x04 \x01(\rR\x04side\x12\x16\n" +
+	"\x06replay\x18d \x01(\tR\x06replay\"\x84\x02\n" +
 	"\x04Step\x120\n" +
 	"\x06filter\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprH\x00R\x06filter\x121\n" +
 	"\aproject\x18\x02 \x01(\v2\x15.holdfast.plan.v1.RowH\x00R\aproject\x120\n" +
@@ -4010,7 +4373,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"properties\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc6\x04\n" +
 	"\x06Source\x129\n" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x128\n" +
@@ -4020,7 +4383,9 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\n" +
 	"event_time\x18\x19 \x01(\v2\x1b.holdfast.plan.v1.EventTimeR\teventTime\x12?\n" +
 	"\vassumptions\x18\x06 \x01(\v2\x1d.holdfast.plan.v1.AssumptionsR\vassumptions\x12E\n" +
-	"\rrecomputation\x18P \x01(\v2\x1f.holdfast.plan.v1.RecomputationR\rrecomputation\x1a8\n" +
+	"\rrecomputation\x18P \x01(\v2\x1f.holdfast.plan.v1.RecomputationR\rrecomputation\x12\x1a\n" +
+	"\bseparate\x18d \x01(\bR\bseparate\x12 \n" +
+	"\vindependent\x18e \x01(\bR\vindependent\x1a8\n" +
 	"\n" +
 	"ViewsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -4032,13 +4397,14 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\bsettings\x18\x04 \x03(\v2-.holdfast.plan.v1.Recomputation.SettingsEntryR\bsettings\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8b\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcc\x01\n" +
 	"\x05Query\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdefinitions\x18\x02 \x03(\rR\vdefinitions\x12\x16\n" +
 	"\x06inputs\x18\x03 \x03(\rR\x06inputs\x12\x1a\n" +
 	"\bperiodic\x18\x04 \x01(\tR\bperiodic\x12\x18\n" +
-	"\areasons\x18\x05 \x03(\tR\areasons\"x\n" +
+	"\areasons\x18\x05 \x03(\tR\areasons\x12?\n" +
+	"\vdeclaration\x18d \x01(\v2\x1d.holdfast.plan.v1.DeclarationR\vdeclaration\"x\n" +
 	"\vAssumptions\x12)\n" +
 	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\x12>\n" +
 	"\vdefinitions\x18F \x03(\v2\x1c.holdfast.plan.v1.DefinitionR\vdefinitions\"\x7f\n" +
@@ -4052,7 +4418,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.plan.v1.UseKindR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
 	"\x05types\x18\x03 \x03(\v2\x16.holdfast.plan.v1.TypeR\x05types\x12\x1a\n" +
-	"\brelation\x18\x04 \x01(\tR\brelation\"\x9f\x03\n" +
+	"\brelation\x18\x04 \x01(\tR\brelation\"\xae\x04\n" +
 	"\bRelation\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -4063,7 +4429,10 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\finserts_only\x18\a \x01(\bR\vinsertsOnly\x12G\n" +
 	"\tgenerated\x18\b \x03(\v2).holdfast.plan.v1.Relation.GeneratedEntryR\tgenerated\x12\x1a\n" +
 	"\bchildren\x182 \x03(\tR\bchildren\x12\x12\n" +
-	"\x04only\x183 \x01(\bR\x04only\x1a<\n" +
+	"\x04only\x183 \x01(\bR\x04only\x12\x0e\n" +
+	"\x02id\x18d \x01(\tR\x02id\x126\n" +
+	"\bpremises\x18e \x01(\v2\x1a.holdfast.plan.v1.PremisesR\bpremises\x12E\n" +
+	"\rrecomputation\x18f \x01(\v2\x1f.holdfast.plan.v1.RecomputationR\rrecomputation\x1a<\n" +
 	"\x0eGeneratedEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\a\n" +
@@ -4132,13 +4501,14 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"FrameBound\x12\x1a\n" +
 	"\bdistance\x18\x01 \x01(\x03R\bdistance\x122\n" +
 	"\bposition\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\bposition\x12,\n" +
-	"\x05limit\x18\x03 \x01(\v2\x16.holdfast.plan.v1.ExprR\x05limit\"\xe6\x02\n" +
+	"\x05limit\x18\x03 \x01(\v2\x16.holdfast.plan.v1.ExprR\x05limit\"\xa7\x03\n" +
 	"\bDelegate\x127\n" +
 	"\bdatabase\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\bdatabase\x12D\n" +
 	"\bsettings\x18\x02 \x03(\v2(.holdfast.plan.v1.Delegate.SettingsEntryR\bsettings\x12>\n" +
 	"\vdefinitions\x18\x03 \x03(\v2\x1c.holdfast.plan.v1.DefinitionR\vdefinitions\x125\n" +
 	"\x05calls\x18\x04 \x03(\v2\x1f.holdfast.plan.v1.DelegatedCallR\x05calls\x12'\n" +
-	"\x03top\x18\x05 \x01(\v2\x15.holdfast.plan.v1.TopR\x03top\x1a;\n" +
+	"\x03top\x18\x05 \x01(\v2\x15.holdfast.plan.v1.TopR\x03top\x12?\n" +
+	"\vdeclaration\x18d \x01(\v2\x1d.holdfast.plan.v1.DeclarationR\vdeclaration\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x91\x02\n" +
@@ -4180,12 +4550,16 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06values\x182 \x03(\v2\x16.holdfast.plan.v1.ExprR\x06values\"s\n" +
 	"\x0fClockComparison\x12*\n" +
 	"\x04time\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprR\x04time\x124\n" +
-	"\tthreshold\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\tthreshold\"\xc5\x01\n" +
+	"\tthreshold\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\tthreshold\"\xb5\x02\n" +
 	"\x04Gate\x129\n" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x122\n" +
 	"\aresults\x18\x03 \x03(\v2\x18.holdfast.plan.v1.ResultR\aresults\x12\x16\n" +
-	"\x06direct\x18\x04 \x01(\bR\x06direct\"\xf7\x01\n" +
+	"\x06direct\x18\x04 \x01(\bR\x06direct\x12\x16\n" +
+	"\x06series\x18d \x01(\tR\x06series\x12 \n" +
+	"\vindependent\x18e \x01(\bR\vindependent\x12\x1a\n" +
+	"\bdeclared\x18f \x01(\bR\bdeclared\x12\x18\n" +
+	"\aretired\x18g \x03(\x03R\aretired\"\xa6\x02\n" +
 	"\x06Result\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -4194,7 +4568,29 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06unique\x18\x05 \x01(\bR\x06unique\x12\x1c\n" +
 	"\tsurrogate\x18\x06 \x01(\bR\tsurrogate\x12\x14\n" +
 	"\x05owned\x18\a \x01(\bR\x05owned\x12/\n" +
-	"\x05order\x18\b \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order*\x95\x03\n" +
+	"\x05order\x18\b \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order\x12-\n" +
+	"\x05build\x18d \x01(\v2\x17.holdfast.plan.v1.BuildR\x05build\"\x98\x02\n" +
+	"\x05Build\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06number\x18\x02 \x01(\x03R\x06number\x12\x1c\n" +
+	"\tinherited\x18\x03 \x01(\bR\tinherited\x12\x18\n" +
+	"\aversion\x18\x04 \x01(\tR\aversion\x12\x1a\n" +
+	"\breplaces\x18\x05 \x01(\tR\breplaces\x12\x1d\n" +
+	"\n" +
+	"not_before\x18\x06 \x01(\x04R\tnotBefore\x123\n" +
+	"\asession\x18\a \x01(\v2\x19.holdfast.plan.v1.SessionR\asession\x12?\n" +
+	"\vdeclaration\x18\b \x01(\v2\x1d.holdfast.plan.v1.DeclarationR\vdeclaration\"I\n" +
+	"\vDeclaration\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05token\x18\x02 \x01(\tR\x05token\x12\x14\n" +
+	"\x05owner\x18\x03 \x01(\tR\x05owner\"\xc2\x01\n" +
+	"\bPremises\x12;\n" +
+	"\x05views\x18\x01 \x03(\v2%.holdfast.plan.v1.Premises.ViewsEntryR\x05views\x12?\n" +
+	"\vassumptions\x18\x02 \x01(\v2\x1d.holdfast.plan.v1.AssumptionsR\vassumptions\x1a8\n" +
+	"\n" +
+	"ViewsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\x95\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_BOOL\x10\x01\x12\r\n" +
@@ -4282,7 +4678,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 48)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),               // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
@@ -4333,11 +4729,15 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*ClockComparison)(nil), // 46: holdfast.plan.v1.ClockComparison
 	(*Gate)(nil),            // 47: holdfast.plan.v1.Gate
 	(*Result)(nil),          // 48: holdfast.plan.v1.Result
-	nil,                     // 49: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 50: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 51: holdfast.plan.v1.Recomputation.SettingsEntry
-	nil,                     // 52: holdfast.plan.v1.Relation.GeneratedEntry
-	nil,                     // 53: holdfast.plan.v1.Delegate.SettingsEntry
+	(*Build)(nil),           // 49: holdfast.plan.v1.Build
+	(*Declaration)(nil),     // 50: holdfast.plan.v1.Declaration
+	(*Premises)(nil),        // 51: holdfast.plan.v1.Premises
+	nil,                     // 52: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                     // 53: holdfast.plan.v1.Source.ViewsEntry
+	nil,                     // 54: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                     // 55: holdfast.plan.v1.Relation.GeneratedEntry
+	nil,                     // 56: holdfast.plan.v1.Delegate.SettingsEntry
+	nil,                     // 57: holdfast.plan.v1.Premises.ViewsEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	13,  // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -4364,90 +4764,100 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	45,  // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
 	34,  // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
 	38,  // 23: holdfast.plan.v1.Operator.delegate:type_name -> holdfast.plan.v1.Delegate
-	15,  // 24: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
-	10,  // 25: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	17,  // 26: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
-	10,  // 27: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	43,  // 28: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	16,  // 29: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
-	10,  // 30: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
-	10,  // 31: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	49,  // 32: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	18,  // 33: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
-	1,   // 34: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	25,  // 35: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	50,  // 36: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	40,  // 37: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	22,  // 38: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	20,  // 39: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	21,  // 40: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
-	25,  // 41: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
-	51,  // 42: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
-	24,  // 43: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	23,  // 44: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
-	2,   // 45: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
-	2,   // 46: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,   // 47: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12,  // 48: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	17,  // 49: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	52,  // 50: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	28,  // 51: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	28,  // 52: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10,  // 53: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10,  // 54: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	27,  // 55: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,   // 56: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	31,  // 57: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,   // 58: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,   // 59: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	32,  // 60: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,   // 61: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	32,  // 62: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	32,  // 63: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,   // 64: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,   // 65: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	32,  // 66: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	32,  // 67: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	35,  // 68: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,   // 69: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	31,  // 70: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10,  // 71: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,   // 72: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	36,  // 73: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	37,  // 74: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	37,  // 75: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10,  // 76: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10,  // 77: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	18,  // 78: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
-	53,  // 79: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
-	23,  // 80: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
-	39,  // 81: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
-	33,  // 82: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
-	9,   // 83: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
-	9,   // 84: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
-	10,  // 85: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
-	10,  // 86: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
-	10,  // 87: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	42,  // 88: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10,  // 89: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10,  // 90: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10,  // 91: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	30,  // 92: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10,  // 93: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	46,  // 94: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10,  // 95: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
-	10,  // 96: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10,  // 97: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	18,  // 98: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,   // 99: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	48,  // 100: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12,  // 101: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	32,  // 102: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	103, // [103:103] is the sub-list for method output_type
-	103, // [103:103] is the sub-list for method input_type
-	103, // [103:103] is the sub-list for extension type_name
-	103, // [103:103] is the sub-list for extension extendee
-	0,   // [0:103] is the sub-list for field type_name
+	7,   // 24: holdfast.plan.v1.Operator.session:type_name -> holdfast.plan.v1.Session
+	15,  // 25: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
+	10,  // 26: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
+	17,  // 27: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	10,  // 28: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
+	43,  // 29: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	16,  // 30: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
+	10,  // 31: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
+	10,  // 32: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	52,  // 33: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	18,  // 34: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 35: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
+	25,  // 36: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	53,  // 37: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	40,  // 38: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	22,  // 39: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	20,  // 40: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	21,  // 41: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
+	25,  // 42: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
+	54,  // 43: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	50,  // 44: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
+	24,  // 45: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	23,  // 46: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
+	2,   // 47: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
+	2,   // 48: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,   // 49: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12,  // 50: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	17,  // 51: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	55,  // 52: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	51,  // 53: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
+	20,  // 54: holdfast.plan.v1.Relation.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	28,  // 55: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	28,  // 56: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10,  // 57: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 58: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	27,  // 59: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,   // 60: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	31,  // 61: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,   // 62: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,   // 63: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	32,  // 64: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,   // 65: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	32,  // 66: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	32,  // 67: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,   // 68: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,   // 69: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	32,  // 70: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	32,  // 71: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	35,  // 72: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,   // 73: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	31,  // 74: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10,  // 75: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,   // 76: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	36,  // 77: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	37,  // 78: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	37,  // 79: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10,  // 80: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10,  // 81: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	18,  // 82: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
+	56,  // 83: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
+	23,  // 84: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
+	39,  // 85: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
+	33,  // 86: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
+	50,  // 87: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
+	9,   // 88: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
+	9,   // 89: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
+	10,  // 90: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
+	10,  // 91: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 92: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	42,  // 93: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10,  // 94: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10,  // 95: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 96: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	30,  // 97: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10,  // 98: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	46,  // 99: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10,  // 100: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
+	10,  // 101: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 102: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	18,  // 103: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 104: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	48,  // 105: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12,  // 106: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	32,  // 107: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	49,  // 108: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
+	7,   // 109: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
+	50,  // 110: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
+	57,  // 111: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
+	22,  // 112: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	113, // [113:113] is the sub-list for method output_type
+	113, // [113:113] is the sub-list for method input_type
+	113, // [113:113] is the sub-list for extension type_name
+	113, // [113:113] is the sub-list for extension extendee
+	0,   // [0:113] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -4489,7 +4899,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   48,
+			NumMessages:   52,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
