@@ -59,6 +59,7 @@ const environmentHelp = `A flag takes precedence over a variable.
   HOLDFAST_...       keys of that file, for ` + "`config show`" + `, nodes and
                      programs; see docs/configuration.md
   HOLDFASTD          the holdfastd program that ` + "`cluster start`" + ` starts
+  DATABASE_URL       the database of ` + "`sql serve`" + `; as --database
   NO_COLOR           if set to anything: no colours; as --no-color
   TERM               if it is dumb: no colours
   XDG_CONFIG_HOME    directory of holdfast/contexts.yaml, the contexts, and of

@@ -27,6 +27,8 @@ type PrivateNode struct {
 	Quiet bool
 	// DataRoots are the directories that jobs may use besides the current one.
 	DataRoots []string
+	// Metrics is the address of the node's metrics, or empty for a free port on loopback.
+	Metrics string
 	// Unneeded is asked when the node has stopped, and reports whether to remove its directory. It may be nil.
 	Unneeded func() bool
 }
@@ -134,6 +136,9 @@ func (a *App) startLocal(ctx context.Context, binary string, p PrivateNode) (*no
 		return nil, err
 	}
 	c.Bound = true
+	if p.Metrics != "" {
+		c.Flags = append(c.Flags, "--metrics-listen", p.Metrics)
+	}
 	if _, err = c.Start(binary); err == nil {
 		err = c.WaitServing(ctx, startLimit)
 	}

@@ -25,10 +25,10 @@ const maxScript = 2 << 20
 // command holds the flags of one invocation.
 type command struct {
 	*core.App
-	text, name, database, password, savepoint string
-	parallelism                               int
-	local, rebuild, remove, acceptLoss        bool
-	settings, dataRoots                       []string
+	text, name, database, password, savepoint, metrics string
+	parallelism                                        int
+	local, rebuild, remove, acceptLoss                 bool
+	settings, dataRoots                                []string
 
 	// `private` is the node of --local. leavesNothing is set while it has nothing to continue or to clean up.
 	private       *nodes.Cluster
@@ -60,20 +60,16 @@ may use the files below the current directory. The password comes from the URL, 
   holdfast sql --local --database postgres://app@localhost/shop revenue.sql
   holdfast sql --database postgres://app@db/shop --password '${file:shop}' --rebuild revenue.sql`,
 	}
+	c.jobFlags(cmd)
 	flags := cmd.Flags()
 	flags.StringVarP(&c.text, "command", "c", "", "the `text` of the script, instead of FILE")
 	flags.StringVar(&c.database, "database", "", "`URL` of the PostgreSQL database in which names resolve")
-	flags.StringVar(&c.password, "password", "", "`reference` to the secret of the nodes that has the database's password")
 	flags.StringVar(&c.name, "name", "", "`name` of the job (default: its first view or target)")
-	flags.IntVarP(&c.parallelism, "parallelism", "p", 0, "`number` of subtasks for each operator that can have several (default 1)")
-	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides SET; may be repeated")
-	flags.BoolVar(&c.rebuild, "rebuild", false, "drop the job's state, read the sources again, and then replace the results")
 	flags.BoolVar(&c.acceptLoss, "accept-loss", false, "replace results even if their topics have lost older records")
 	flags.BoolVar(&c.remove, "remove", false, "end the job of --name, and drop its state and its replication slot, but not its results")
 	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
-	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
 	core.DataRootFlag(cmd, &c.dataRoots)
-	cmd.AddCommand(checkCommand(app), verifyCommand(app))
+	cmd.AddCommand(serveCommand(app), healthCommand(app), checkCommand(app), verifyCommand(app))
 	cmd.RunE = app.Do(func(ctx context.Context, args []string) error {
 		request, err := c.request(args, cmd.InOrStdin())
 		if err != nil {
@@ -85,6 +81,16 @@ may use the files below the current directory. The password comes from the URL, 
 		return c.run(ctx, request)
 	})
 	return cmd
+}
+
+// jobFlags adds the flags that scripts and served jobs have in common.
+func (c *command) jobFlags(cmd *cobra.Command) {
+	flags := cmd.Flags()
+	flags.StringVar(&c.password, "password", "", "`reference` to the secret of the nodes that has the database's password")
+	flags.IntVarP(&c.parallelism, "parallelism", "p", 0, "`number` of subtasks for each operator that can have several (default 1)")
+	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides SET; may be repeated")
+	flags.BoolVar(&c.rebuild, "rebuild", false, "drop the job's state, read the sources again, and then replace the results")
+	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
 }
 
 func (c *command) request(args []string, stdin io.Reader) (_ *holdfastv1.SubmitSqlRequest, err error) {

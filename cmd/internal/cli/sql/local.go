@@ -60,13 +60,17 @@ func (c *command) selectLocally(ctx context.Context, r *holdfastv1.SubmitSqlRequ
 	return err
 }
 
-// onPrivateNode runs a script, and removes the node's directory if nothing is left to continue or to clean up.
 func (c *command) onPrivateNode(ctx context.Context, dir string, r *holdfastv1.SubmitSqlRequest) error {
+	return c.withPrivateNode(ctx, dir, func(ctx context.Context) error { return c.run(ctx, r) })
+}
+
+// withPrivateNode calls `use`, and removes the node's directory if nothing is left to continue or to clean up.
+func (c *command) withPrivateNode(ctx context.Context, dir string, use func(context.Context) error) error {
 	_, err := os.Stat(dir)
 	c.leavesNothing = err != nil
-	node := core.PrivateNode{Dir: dir, DataRoots: c.dataRoots, Quiet: true, Unneeded: func() bool { return c.leavesNothing }}
+	node := core.PrivateNode{Dir: dir, DataRoots: c.dataRoots, Metrics: c.metrics, Quiet: true, Unneeded: func() bool { return c.leavesNothing }}
 	return c.WithPrivateNode(ctx, node, func(ctx context.Context, private *nodes.Cluster) error {
 		c.private = private
-		return c.run(ctx, r)
+		return use(ctx)
 	})
 }

@@ -39,22 +39,20 @@ func (c *command) run(ctx context.Context, r *holdfastv1.SubmitSqlRequest) error
 		return err
 	}
 	defer cluster.Close()
-	answer, err := c.submit(ctx, cluster, r)
+	answer, refusal, err := trySubmit(ctx, cluster, r)
 	if err != nil {
+		err = c.refuseOr(refusal, err)
 		c.leavesNothing = c.leavesNothing && exit.CodeOf(err) == exit.Refused // after other errors the job may exist
 		return err
 	}
 	removed := (c.remove || len(answer.GetDropped()) > 0) && len(answer.GetWarnings()) == 0 && c.local && !hasJob(ctx, cluster)
 	c.leavesNothing = removed || c.leavesNothing && answer.GetJobId() == ""
-	for _, warning := range answer.GetWarnings() {
-		c.Note("warning: %s", view.Printable(warning))
-	}
+	c.printWarnings(answer)
 	f := &follower{command: c, cluster: cluster, answer: answer}
 	if answer.GetOutputUid() != "" {
 		return f.printRows(ctx)
 	}
-	shown := outcome{answer.GetName(), answer.GetJobId(), answer.GetJoined(), answer.GetExplanation(), answer.GetDropped()}
-	if err := c.Print(shown, func(w io.Writer) error { return c.writeOutcome(w, answer) }); err != nil {
+	if err := c.printOutcome(answer); err != nil {
 		return err
 	}
 	if answer.GetJobId() == "" || !answer.GetBounded() && !c.local {
@@ -73,16 +71,24 @@ func hasJob(ctx context.Context, cluster *connect.Cluster) bool {
 	return err != nil || slices.ContainsFunc(all, func(s *holdfastv1.JobSummary) bool { return !jobs.Ended(s.GetStatus()) || s.GetResults() != nil })
 }
 
-func (c *command) submit(ctx context.Context, cluster *connect.Cluster, r *holdfastv1.SubmitSqlRequest) (answer *holdfastv1.SubmitSqlResponse, _ error) {
+// trySubmit also returns the message of a refusal, which may have several lines.
+func trySubmit(ctx context.Context, cluster *connect.Cluster, r *holdfastv1.SubmitSqlRequest) (answer *holdfastv1.SubmitSqlResponse, refusal string, _ error) {
 	var last error
 	err := cluster.DoWithin(ctx, submitLimit, func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		answer, last = holdfastv1.NewJobServiceClient(conn).SubmitSql(ctx, r)
 		return last
 	})
 	if last != nil && exit.Reason(last) == "INVALID_JOB_SPEC" {
-		return nil, c.refuse(status.Convert(last).Message())
+		refusal = status.Convert(last).Message()
 	}
-	return answer, err
+	return answer, refusal, err
+}
+
+func (c *command) refuseOr(refusal string, err error) error {
+	if refusal != "" {
+		return c.refuse(refusal)
+	}
+	return err
 }
 
 // refuse prints a message whose lines show a place in the script, and returns an error without a text.
@@ -97,6 +103,17 @@ func printableLines(text string) string {
 		lines[i] = view.Printable(strings.ReplaceAll(line, "\t", " "))
 	}
 	return strings.Join(lines, "\n")
+}
+
+func (c *command) printWarnings(answer *holdfastv1.SubmitSqlResponse) {
+	for _, warning := range answer.GetWarnings() {
+		c.Note("warning: %s", view.Printable(warning))
+	}
+}
+
+func (c *command) printOutcome(answer *holdfastv1.SubmitSqlResponse) error {
+	shown := outcome{answer.GetName(), answer.GetJobId(), answer.GetJoined(), answer.GetExplanation(), answer.GetDropped()}
+	return c.Print(shown, func(w io.Writer) error { return c.writeOutcome(w, answer) })
 }
 
 func (c *command) writeOutcome(w io.Writer, answer *holdfastv1.SubmitSqlResponse) error {

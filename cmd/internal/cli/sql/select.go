@@ -67,7 +67,7 @@ func (f *follower) receive(ctx context.Context, out *printer) error {
 
 // remove ends the job, and waits until its replication slot is dropped.
 func (f *follower) remove(ctx context.Context) error {
-	answer, err := f.submit(ctx, f.cluster, &holdfastv1.SubmitSqlRequest{Name: f.answer.GetName(), Remove: true})
+	answer, _, err := trySubmit(ctx, f.cluster, &holdfastv1.SubmitSqlRequest{Name: f.answer.GetName(), Remove: true})
 	for _, warning := range answer.GetWarnings() {
 		f.Note("warning: %s", warning)
 	}
