@@ -61,6 +61,21 @@ groups:
         for: 15m
         annotations:
           summary: The results of job {{ $labels.job_name }} have waited for its input for 15 minutes.
+      - alert: HoldfastViewFailed
+        expr: max by (job_name, view) (holdfast_stateserver_view_state{state=~"failed|altered"}) > 0
+        for: 1m
+        annotations:
+          summary: View {{ $labels.view }} no longer follows its query. `holdfast describe {{ $labels.job_name }}` has the cause.
+      - alert: HoldfastViewStopped
+        expr: max by (job_name, view) (holdfast_stateserver_view_state{state="stopped"}) > 0
+        for: 2m
+        annotations:
+          summary: Job {{ $labels.job_name }} no longer maintains view {{ $labels.view }}. Run the job again, or remove it.
+      - alert: HoldfastViewDelayed
+        expr: max by (job_name, view) (holdfast_stateserver_view_state{state="delayed"}) > 0
+        for: 5m
+        annotations:
+          summary: View {{ $labels.view }} has been delayed for 5 minutes. `holdfast describe {{ $labels.job_name }}` says why.
       # Set the limit to several times the longest interval between checkpoints.
       - alert: HoldfastCheckpointsDoNotComplete
         expr: time() - max by (job_name) (holdfast_coordinator_newest_checkpoint_timestamp_seconds) > 300

@@ -235,7 +235,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, limitsCollector{s}, s.exchange, s.upstream}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, viewsCollector{s}, limitsCollector{s}, s.exchange, s.upstream}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}

@@ -35,6 +35,7 @@ var publicFields = map[protoreflect.Name]string{
 	// A running job. A sink's problem identifies a record only by its number, and checkpoints_held quotes that problem.
 	"JobSummary":          "job_id name submission_id checkpoints_held release",
 	"ResultStatus":        "state",
+	"ViewStatus":          "name mode state",
 	"JobEvent":            "text",
 	"JobDescription":      "waits_for owner",
 	"Usage":               "subject",

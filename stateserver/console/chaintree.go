@@ -21,6 +21,7 @@ const (
 // chainLine is the line of an operator in the box of its chain.
 type chainLine struct {
 	operator *holdfastv1.Operator
+	name     string
 	// `input` is the index of the line whose records the operator gets, or -1.
 	input int
 	// `level` counts the forks before the operator. `branch` is set if the operator is one of several that read its input.
@@ -29,7 +30,7 @@ type chainLine struct {
 }
 
 // chainLines lists all operators of a chain, each branch in one piece.
-func chainLines(c *jobview.Chain) (all []chainLine) {
+func (j *job) chainLines(c *jobview.Chain) (all []chainLine) {
 	readers := map[string][]*holdfastv1.Operator{}
 	for i, o := range c.Shown {
 		input := ""
@@ -45,7 +46,7 @@ func chainLines(c *jobview.Chain) (all []chainLine) {
 			level++
 		}
 		for _, o := range readers[uid] {
-			all = append(all, chainLine{o, input, level, forks && input >= 0})
+			all = append(all, chainLine{o, j.operatorName(o.GetUid()), input, level, forks && input >= 0})
 			list(o.GetUid(), len(all)-1, level)
 		}
 	}
@@ -72,24 +73,24 @@ func (l chainLine) left() int { return nameLeft + indent*min(l.level, deepest) }
 func lineY(i int) int { return 23 + i*lineHeight }
 
 // addNames writes the operators of a chain into its box, and connects each branch to its fork.
-func (b *box) addNames(c *jobview.Chain) {
+func (b *box) addNames(j *job, c *jobview.Chain) {
 	var tree strings.Builder
-	all, slow := chainLines(c), jobview.SlowFunction(c.Subtasks)
+	all, slow := j.chainLines(c), jobview.SlowFunction(c.Subtasks)
 	for i, l := range all {
 		name := label{X: l.left(), Y: lineY(i), Class: "next"}
-		uid, room := plain(l.operator.GetUid()), nameLength-levelLength*min(l.level, deepest)
+		room := nameLength - levelLength*min(l.level, deepest)
 		if l.operator.GetSink() != nil {
 			b.Names = append(b.Names, label{X: boxWidth - 8, Y: name.Y, Text: "sink", Class: "sink"})
 			room -= sinkLength
 		}
 		switch {
 		case l.input < 0:
-			name.Text, name.Class = cut(uid, room-5), "first"
+			name.Text, name.Class = cut(l.name, room-5), "first"
 		case l.branch:
-			name.Text = cut(uid, room)
+			name.Text = cut(l.name, room)
 			fmt.Fprintf(&tree, "M%d %dV%dh7", name.X-indent+3, lineY(l.input)+4, name.Y-4)
 		default:
-			name.Text = "→ " + cut(uid, room-3)
+			name.Text = "→ " + cut(l.name, room-3)
 		}
 		if slow != nil && slow.OperatorUID == l.operator.GetUid() {
 			name.Class += " slow"
@@ -110,9 +111,9 @@ func chainText(all []chainLine) string {
 		case l.input < 0:
 			text.WriteString("; ")
 		default:
-			text.WriteString("; " + plain(all[l.input].operator.GetUid()) + " → ")
+			text.WriteString("; " + all[l.input].name + " → ")
 		}
-		text.WriteString(plain(l.operator.GetUid()))
+		text.WriteString(l.name)
 	}
 	return text.String()
 }

@@ -88,6 +88,7 @@ func (c *Console) routes() *http.ServeMux {
 		"/nodes":                                nodesPage,
 		"/jobs/{job}":                           ofJob("", jobPage),
 		"/jobs/{job}/operators/{uid}":           ofJob("", operatorPage),
+		"/jobs/{job}/views/{name}":              ofJob("", viewPage),
 		"/jobs/{job}/checkpoints":               ofCheckpoints("", checkpointsPage),
 		"/jobs/{job}/checkpoints/history":       ofCheckpoints("history", historyPage),
 		"/jobs/{job}/checkpoints/summary":       ofCheckpoints("summary", summaryPage),

@@ -185,6 +185,7 @@ var tones = map[string]tone{
 	"RUNNING": good, "COMPLETED": good, "CURRENT": good, "FINISHED": primary, "IN PROGRESS": primary, "CREATED": primary, "CANDIDATE": primary,
 	"RESTARTING": warn, "SUSPENDED": warn, "WAITING": warn, "ON TRIAL": warn, "LOST": warn,
 	"FAILED": bad, "USER": bad, "EXTERNAL": bad, "INTERNAL": bad,
+	"BUILDING": primary, "DELAYED": warn, "ALTERED": bad,
 	"EXACTLY ONCE": good, "MAY REPEAT RECORDS": warn, "MAY LOSE RECORDS": bad,
 	"RELEASE": primary, "RESCALE": primary, "RESTART": warn, "FAILURE": bad, "WARN": warn, "ERROR": bad,
 }

@@ -268,7 +268,7 @@ func newBox(j *job, c *jobview.Chain) box {
 	b := box{Width: boxWidth, Height: boxHeight(c), Class: "unknown", Path: j.operatorLink(c.UID()).Path, Shares: loadOf(c.Flow), Load: strings.ToLower(chainStatus(c).Text)}
 	b.Foot = b.Height - boxBase + 12
 	b.Subtasks = fmt.Sprintf("× %d", c.Operators[0].GetParallelism())
-	b.addNames(c)
+	b.addNames(j, c)
 	if b.Shares != nil {
 		b.Class, b.Load = "idle", fmt.Sprintf("busy %s, waits %s", percent(b.Shares.Busy), percent(waitShare(c.Flow)))
 		if c.MostBackpressuredMs >= jobview.BackpressuredMs {

@@ -26,8 +26,11 @@ type job struct {
 	*holdfastv1.JobDescription
 	// `path` is the URL path of the job's page. It contains either the job's id or the job's name. A path with the name also leads
 	// to the next generation.
-	path   string
-	chains jobview.Graph
+	path    string
+	chains  jobview.Graph
+	outline jobview.Outline
+	// `focus` is the view that the page is about, or empty.
+	focus string
 }
 
 func (j *job) id() string   { return j.GetSummary().GetJobId() }
@@ -70,7 +73,7 @@ func ofJob(tab string, fill func(*job, *page) error) loader {
 		if err != nil {
 			return nil, err
 		}
-		j := &job{visit: v, JobDescription: answer.GetJob(), path: jobPath(asked), chains: jobview.Of(answer.GetJob())}
+		j := &job{visit: v, JobDescription: answer.GetJob(), path: jobPath(asked), chains: jobview.Of(answer.GetJob()), outline: jobview.OutlineOf(answer.GetJob())}
 		p := &page{Title: plain(j.name()), Section: "job", Live: true, Job: j.header(), Tabs: j.tabs(tab), Notices: j.notices()}
 		if err = fill(j, p); errors.Is(err, errAnswered) {
 			return nil, nil
@@ -124,6 +127,9 @@ func (j *job) notices() (out []notice) {
 	if reason := j.GetReason(); reason != nil {
 		out = append(out, notice{Tone: jobStatus(j.GetSummary()).Tone, Text: fmt.Sprintf("The job is %s: %s", lowerWord(j.GetSummary().GetStatus(), "JOB_STATUS_"), lines(reason.GetMessage()))})
 	}
+	if j.GetSummary().GetResults().GetStandby() {
+		out = append(out, notice{Tone: primary, Text: "Another job serves the database. This one takes over when that job ends."})
+	}
 	if waits := j.GetWaitsFor(); waits != "" {
 		out = append(out, notice{Tone: warn, Text: "The job waits for: " + lines(waits)})
 	}
@@ -147,9 +153,14 @@ func jobPage(j *job, p *page) error {
 	if len(findings) > 0 {
 		p.add(block{Notices: findings})
 	}
-	p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)})
-	if query := j.queryTable(); len(query.Rows) > 0 {
-		p.add(query.card())
+	if views := j.views(); len(views) > 0 {
+		p.add(block{Title: "Views", Text: viewsNote(j.GetSummary()) + ". Each has a page with its graph and its operators.", Table: j.viewTable(views)})
+	}
+	if !j.isCrowded() {
+		p.add(block{Title: "Job graph", Graph: drawGraph(j, nil)})
+		if query := j.queryTable(); len(query.Rows) > 0 {
+			p.add(query.card())
+		}
 	}
 	if len(j.GetGuarantees()) > 0 {
 		p.add(j.guaranteeTable().card())
@@ -159,7 +170,7 @@ func jobPage(j *job, p *page) error {
 		p.add(block{Title: notices.Name, Anchor: "notices", Table: notices})
 	}
 	p.add(j.chainTable().card())
-	if len(j.GetTotals()) > 0 {
+	if len(j.GetTotals()) > 0 && !j.isCrowded() {
 		p.add(j.totalsTable().card())
 	}
 	p.add(timeline)
@@ -231,7 +242,12 @@ func (j *job) chainTable() *table {
 	t := newTable("Operators", "", "*Operator", "Status", "#Subtasks", "#Records in/s", "#Records out/s", "Busiest subtask", "Back-pressure", "Low watermark", "#Late", "#Lag")
 	for _, c := range j.chains {
 		name := j.operatorLink(c.Shown[0].GetUid())
-		name.Note = strings.TrimSpace(strings.TrimPrefix(chainText(chainLines(c)), name.Text))
+		name.Text = j.operatorName(c.Shown[0].GetUid())
+		if j.isCrowded() {
+			name.Note = plural(len(c.Shown), "operator")
+		} else {
+			name.Note = strings.TrimSpace(strings.TrimPrefix(chainText(j.chainLines(c)), name.Text))
+		}
 		t.add(name, chainStatus(c), textf("%d / %d", runningIn(c), len(c.Subtasks)), known(c.In, perSecond), known(c.Out, perSecond),
 			loadCell(c.Flow), pressureCell(c.Flow), watermarkCell(c.Flow), id(j.lateIn(c)), known(c.Lag, count))
 	}

@@ -14,6 +14,10 @@ import (
 )
 
 func operatorPage(j *job, p *page) error {
+	if j.isCrowded() {
+		upstream := j.outline.Upstream(j.r.PathValue("uid"))
+		j.chains = j.chains.Only(func(uid string) bool { return upstream[uid] })
+	}
 	c := j.chains.ChainOf(j.r.PathValue("uid"))
 	if c == nil {
 		return refusal(http.StatusNotFound, "The job has no operator “%s”.", plain(cut(j.r.PathValue("uid"), 200)))

@@ -23,7 +23,7 @@ func overviewPage(v *visit) (*page, error) {
 	running := newTable("Running jobs", "No job is running. Start one with: holdfast run -- PROGRAM", "*Job", "Status", "#Records/s", "#Lag", "#Dropped", "#Subtasks", "#Duration", "#Checkpoint", "#Restarts")
 	ended := newTable("Completed jobs", "No job has ended.", "*Job", "Status", "Started", "Ended", "#Duration", "#Restarts", "#Dropped")
 	for _, j := range jobs {
-		name := cell{Text: plain(j.GetName()), Path: jobPath(j.GetName())}
+		name := cell{Text: plain(j.GetName()), Path: jobPath(j.GetName()), Note: viewsNote(j)}
 		if coordinator.Ended(j.GetStatus()) {
 			name.Path = jobPath(j.GetJobId()) // the name may belong to another job by now
 			ended.add(name, jobStatus(j), text(moment(j.GetCreatedMs())), text(moment(j.GetEndedMs())), jobDuration(j), number(j.GetRestarts()), dropped(j))

@@ -25,7 +25,14 @@ func (j *job) holdNotices() (out []notice) {
 func (j *job) queryTable() *table {
 	t := newTable("Query", "", "Operator", "*Part of the query", "#Rows in", "#Rows out", "#State")
 	for _, part := range jobview.Query(j.JobDescription) {
-		t.add(code(part.OperatorUID), text(lines(part.Description)), number(part.RowsIn), number(part.RowsOut), text(bytesize.Format(part.StateBytes)))
+		if j.focus != "" && !j.outline.Computes(part.OperatorUID, j.focus) {
+			continue
+		}
+		name := code(part.OperatorUID)
+		if shown := j.operatorName(part.OperatorUID); shown != name.Text {
+			name = text(shown).noted(name.Text)
+		}
+		t.add(name, text(lines(part.Description)), number(part.RowsIn), number(part.RowsOut), text(bytesize.Format(part.StateBytes)))
 	}
 	return t
 }

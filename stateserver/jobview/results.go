@@ -2,6 +2,7 @@ package jobview
 
 import (
 	"cmp"
+	"slices"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -21,6 +22,30 @@ const (
 type Results struct {
 	State string `json:"state"`
 	Cause string `json:"cause,omitempty"`
+	// Standby is set while another job serves the database.
+	Standby bool   `json:"standby,omitempty"`
+	Views   []View `json:"views,omitempty"`
+}
+
+// View describes one materialized view, as holdfastv1.ViewStatus does.
+type View struct {
+	Name       string `json:"name"`
+	Mode       string `json:"mode,omitempty"`
+	State      string `json:"state"`
+	Cause      string `json:"cause,omitempty"`
+	LagMs      uint64 `json:"lag_ms"`
+	TableBytes uint64 `json:"table_bytes"`
+	StateBytes uint64 `json:"state_bytes"`
+}
+
+const hiddenCause = "the cause is shown only with the role read-state"
+
+// Why returns the cause of the view's state, or "" if that state needs none.
+func (v View) Why() string {
+	if v.State == Current || v.State == Building {
+		return v.Cause
+	}
+	return cmp.Or(v.Cause, hiddenCause)
 }
 
 // ResultsOf returns nil if the summary does not say.
@@ -28,13 +53,29 @@ func ResultsOf(s *holdfastv1.JobSummary) *Results {
 	if s.GetResults() == nil {
 		return nil
 	}
-	return &Results{s.Results.State, s.Results.Cause}
+	r := &Results{State: s.Results.State, Cause: s.Results.Cause, Standby: s.Results.Standby}
+	for _, v := range s.Results.Views {
+		r.Views = append(r.Views, View{v.Name, v.Mode, v.State, v.Cause, v.LagMs, v.TableBytes, v.StateBytes})
+	}
+	return r
+}
+
+// ByUrgency returns the views, beginning with those that need attention. `r` may be nil.
+func (r *Results) ByUrgency() []View {
+	if r == nil {
+		return nil
+	}
+	order := []string{Failed, Stopped, Altered, Delayed, Building, Current}
+	return slices.SortedStableFunc(slices.Values(r.Views), func(a, b View) int { return slices.Index(order, a.State) - slices.Index(order, b.State) })
 }
 
 // Complaint returns the state and its cause, or "" if the results are current or unknown.
 func (r *Results) Complaint() string {
+	if r != nil && r.Standby {
+		return "standby: another job serves the database"
+	}
 	if r == nil || r.State == Current {
 		return ""
 	}
-	return r.State + ": " + cmp.Or(r.Cause, "the cause is shown only with the role read-state")
+	return r.State + ": " + cmp.Or(r.Cause, hiddenCause)
 }

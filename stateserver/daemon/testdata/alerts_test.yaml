@@ -164,3 +164,31 @@ tests:
         exp_alerts:
           - exp_labels: {job_name: stock}
             exp_annotations: {summary: The results of job stock have waited for its input for 15 minutes.}
+
+  # The leader changes while `locked` is delayed. `brief` recovers in time.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_stateserver_view_state{instance="n1", job_name="shop", view="good", state="current"}', values: 1x20}
+      - {series: 'holdfast_stateserver_view_state{instance="n1", job_name="shop", view="new", state="building"}', values: 1x20}
+      - {series: 'holdfast_stateserver_view_state{instance="n1", job_name="shop", view="brief", state="delayed"}', values: 1x3 stale}
+      - {series: 'holdfast_stateserver_view_state{instance="n1", job_name="shop", view="locked", state="delayed"}', values: 1x3 stale}
+      - {series: 'holdfast_stateserver_view_state{instance="n2", job_name="shop", view="locked", state="delayed"}', values: _x4 1x16}
+      - {series: 'holdfast_stateserver_view_state{instance="n1", job_name="shop", view="broken", state="failed"}', values: 1x20}
+      - {series: 'holdfast_stateserver_view_state{instance="n1", job_name="shop", view="left", state="stopped"}', values: 1x20}
+    alert_rule_test:
+      - {alertname: HoldfastViewDelayed, eval_time: 3m, exp_alerts: []}
+      - alertname: HoldfastViewDelayed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job_name: shop, view: locked}
+            exp_annotations: {summary: 'View locked has been delayed for 5 minutes. `holdfast describe shop` says why.'}
+      - alertname: HoldfastViewFailed
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job_name: shop, view: broken}
+            exp_annotations: {summary: 'View broken no longer follows its query. `holdfast describe shop` has the cause.'}
+      - alertname: HoldfastViewStopped
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {job_name: shop, view: left}
+            exp_annotations: {summary: 'Job shop no longer maintains view left. Run the job again, or remove it.'}

@@ -103,6 +103,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	}
 	if v.Results != nil {
 		a.WriteField(w, "results", "%s", view.Printable(cmp.Or(v.Results.Complaint(), v.Results.State)))
+		a.writeViewCauses(w, v.Results)
 	}
 	if v.Locked {
 		a.WriteField(w, "locked", "a new version has to name generation %d, which it replaces; `holdfast unlock` ends that", v.Generation)
@@ -211,7 +212,7 @@ func descriptionTables(v descriptionView) []render.Table {
 		}
 	}
 	if len(v.Query) > 0 {
-		return []render.Table{generationTable(v.Generations), queryTable(v.Query), flowTable(v.Flow), subtasks, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
+		return []render.Table{viewTable(v.Results), generationTable(v.Generations), queryTable(v.Query), flowTable(v.Flow), subtasks, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 	}
 	return []render.Table{generationTable(v.Generations), operators, totalsTable(v.Totals), flowTable(v.Flow), functionTable(v.Functions), processTable(v), subtasks, sizes, positions, view.SinkTable(v.Sinks), view.UsageTable(v.Usage)}
 }

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"io"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
@@ -22,6 +23,23 @@ func queryTable(query []jobview.QueryPart) render.Table {
 	t := render.Table{Header: []string{"OPERATOR", "SUBTASKS", "ROWS IN", "ROWS OUT", "STATE", "PART OF THE QUERY"}}
 	for _, part := range query {
 		t.Add(part.OperatorUID, part.Subtasks, part.RowsIn, part.RowsOut, bytesize.Format(part.StateBytes), view.Printable(part.Description))
+	}
+	return t
+}
+
+// writeViewCauses says why views are not current, unless the job as a whole has the same cause.
+func (a *Commands) writeViewCauses(w io.Writer, results *jobview.Results) {
+	for _, v := range results.ByUrgency() {
+		if v.Cause != "" && v.Cause != results.Cause {
+			a.WriteField(w, v.State, "%s: %s", view.Printable(v.Name), view.Printable(v.Cause))
+		}
+	}
+}
+
+func viewTable(results *jobview.Results) render.Table {
+	t := render.Table{Header: []string{"VIEW", "MODE", "STATE", "LAG", "TABLE SIZE", "STATE SIZE"}}
+	for _, v := range results.ByUrgency() {
+		t.Add(view.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, view.DurationText(v.LagMs), bytesize.Format(v.TableBytes), bytesize.Format(v.StateBytes))
 	}
 	return t
 }
