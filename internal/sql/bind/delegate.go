@@ -134,7 +134,8 @@ func (s scope) delegate(n *ast.Node, operand scalar.BindFunc) (*planv1.Expr, err
 	if isLazy && slices.ContainsFunc(x.operands, failsOnNodes) {
 		return nil, errUndelegable
 	}
-	if i := slices.IndexFunc(overloads, func(o catalog.Object) bool { return o.ReturnsRows || o.Aggregate }); i >= 0 {
+	mayBePlain := slices.ContainsFunc(overloads, isPlainFunction) // if it is not, the database refuses to describe it
+	if i := slices.IndexFunc(overloads, func(o catalog.Object) bool { return o.ReturnsRows || o.Aggregate && !mayBePlain }); i >= 0 {
 		return nil, refusal.Unsupported(scalar.Offset(n), "the "+overloads[i].Description+", which takes or returns several rows,", "")
 	}
 	id, arguments, err := s.describe(x, false)

@@ -2,6 +2,7 @@ package bind
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -41,8 +42,11 @@ func (s scope) delegateAggregate(name string, call *ast.FuncCall, isExtreme bool
 		return a, err
 	}
 	overloads, err := s.overloadsOf(x.tree.GetFuncCall())
-	if err != nil || slices.ContainsFunc(overloads, func(o catalog.Object) bool { return !o.Aggregate }) {
-		return a, cmp.Or(err, errUndelegable)
+	if err == nil && slices.ContainsFunc(overloads, isPlainFunction) {
+		err = s.checkAggregates(x)
+	}
+	if err != nil {
+		return a, err
 	}
 	id, arguments, err := s.describe(x, true)
 	if err != nil {
@@ -110,6 +114,36 @@ func (s scope) databaseCall(name string, call *ast.FuncCall) (_ *planv1.Expr, fo
 	if err != nil || !slices.ContainsFunc(overloads, func(o catalog.Object) bool { return o.Aggregate }) {
 		return nil, len(overloads) > 0, err
 	}
+	if slices.ContainsFunc(overloads, isPlainFunction) && call.AggFilter == nil {
+		x, err := s.aggregateExcerpt(name, call)
+		if err == nil {
+			err = s.checkAggregates(x)
+		}
+		if errors.Is(err, errUndelegable) {
+			return nil, true, nil
+		}
+		if err != nil {
+			return nil, true, err
+		}
+	}
 	e, err := s.ownedAggregate(name, call)
 	return e, true, err
+}
+
+func isPlainFunction(o catalog.Object) bool { return !o.Aggregate }
+
+// checkAggregates returns errUndelegable unless a call means an aggregate. A name such as ST_Union has plain overloads too, and the
+// database accepts FILTER only for the others.
+func (s scope) checkAggregates(x *excerpt) error {
+	t, _, err := x.template(s.scalar.Session)
+	if err != nil || len(t.Parameters) == 0 {
+		return cmp.Or(err, errUndelegable)
+	}
+	probe := t.Call()
+	probe.Sql += " FILTER (WHERE true)"
+	probe.Aggregates = true
+	if _, err = s.delegator.database.TypeOf(s.ctx, probe); errors.As(err, new(*value.Error)) {
+		err = errUndelegable
+	}
+	return cmp.Or(s.spend(describeWork), err)
 }

@@ -7,7 +7,6 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -25,7 +24,7 @@ type subscripted struct {
 func (s scope) pickedElement(n *ast.A_Indirection) (*planv1.Expr, error) {
 	call, subscript := n.Arg.GetFuncCall(), n.Indirection[0].GetAIndices()
 	index := subscript.GetUidx().GetAConst().GetIval()
-	if call == nil || scalar.ColumnName(n.Arg) != "array_agg" || len(n.Indirection) > 1 || index == nil || subscript.IsSlice {
+	if call == nil || builtinName(call) != "array_agg" || len(n.Indirection) > 1 || index == nil || subscript.IsSlice {
 		return nil, nil
 	}
 	s.picked = subscripted{call, expr.Constant(value.Int(int64(index.Ival)), value.TypeOf(planv1.Kind_KIND_INT4))}
@@ -35,8 +34,10 @@ func (s scope) pickedElement(n *ast.A_Indirection) (*planv1.Expr, error) {
 		return nil, err
 	case e.Type.Kind == planv1.Kind_KIND_ARRAY: // it collects arrays, or belongs to an outer query
 		return expr.Subscript(e, s.picked.index), nil
+	case e.Type.Kind == planv1.Kind_KIND_OTHER: // only the database can take this array apart
+		return nil, nil
 	}
-	return e, forbid(e.Type.Kind == planv1.Kind_KIND_OTHER, call.Location, "a subscript of type "+e.Type.Name, "use DISTINCT ON with ORDER BY")
+	return e, nil
 }
 
 // alignLists gives all lists of a group the same last sort key, so that they agree on the order of tied rows (rule Q57).

@@ -98,6 +98,7 @@ func TestCompile_AcceptsLargeScripts(t *testing.T) {
 		"SELECT 0" + chain(", (SELECT max(id) FROM orders WHERE cents < o.cents + %[2]d)", 40) + " FROM orders o",
 		"SELECT id FROM orders o WHERE true" + chain(" AND EXISTS (SELECT FROM orders WHERE customer = o.id AND cents < o.cents + %[2]d)", 10),
 		"SELECT " + nested("(SELECT max(id) FROM orders WHERE cents = o.cents AND customer = ", "1", ")", 20) + " FROM orders o",
+		"SELECT id FROM orders WHERE greatest(id" + chain(", id + %[2]d", 90) + ") > ANY ('{0" + chain(",%[2]d", 1000) + "}')",
 		"VALUES (0, 0)" + chain(", (%d, %d)", 5000),
 		"SELECT 1 FROM orders o0" + chain(" JOIN orders o%d ON o%[1]d.id = o%d.customer", 156),
 		chain("CREATE MATERIALIZED VIEW m%d AS SELECT sum(cents) FROM orders JOIN customers c ON c.id = customer + %d;", 200),

@@ -36,3 +36,6 @@ SELECT id, rank() OVER (ORDER BY ci), lag(id) OVER (PARTITION BY k ORDER BY s, i
 SELECT k, string_agg(DISTINCT s, '|'), array_to_string(array_agg(DISTINCT sv), '|'), (array_agg(id ORDER BY s, id))[1], array_agg(m ORDER BY s, id) AS moods FROM p GROUP BY k;
 SELECT jsonb_agg(q ORDER BY t), glue(id || ',') = string_agg(id || ',', '') AS aligned FROM q;
 SELECT id, (SELECT glue(x) FROM unnest(ARRAY['z', s, 'a']) x), (SELECT glue(t) FROM (SELECT * FROM q ORDER BY id DESC) y) AS sorted FROM p;
+SELECT (array_agg(to_tsvector(s) ORDER BY id))[1] AS first, (array_agg(id ORDER BY id))[2] AS second FROM p;
+SELECT id % 2 AS k, total(id) AS a, total(array_agg(id ORDER BY id)) AS b, total(total(ARRAY[id])) FILTER (WHERE id > 1) AS c FROM p GROUP BY 1;
+SELECT total(ARRAY[id]), total(ARRAY[1]) AS one, (SELECT total(o.id + p.id) FROM p o) AS rest FROM p WHERE total(ARRAY[id]) > 2;

@@ -54,3 +54,5 @@ BEGIN PERFORM pg_sleep(1); RETURN x; END;
 BEGIN RETURN 'today'::date - '2000-01-01'::date; END;
 -- catches timeouts
 BEGIN RETURN x; EXCEPTION WHEN query_canceled THEN RETURN 0; END;
+-- GROUP BY
+SELECT total(1) FROM p;

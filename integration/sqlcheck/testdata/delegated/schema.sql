@@ -29,6 +29,8 @@ BEGIN
 END main $$;
 CREATE FUNCTION times(numeric, numeric) RETURNS numeric STRICT LANGUAGE sql AS 'SELECT $1 * $2';
 CREATE AGGREGATE product(numeric) (sfunc = times, stype = numeric, initcond = 1);
+CREATE AGGREGATE total(int) (sfunc = int4pl, stype = int);
+CREATE FUNCTION total(l int[]) RETURNS int LANGUAGE sql AS 'SELECT l[1] + cardinality(l)';
 CREATE AGGREGATE glue(text) (sfunc = textcat, stype = text);
 CREATE OPERATOR ** (leftarg = numeric, rightarg = numeric, function = times);
 CREATE FUNCTION round(float8, int) RETURNS numeric LANGUAGE sql AS 'SELECT pg_catalog.round($1::numeric, $2)';

@@ -1,6 +1,7 @@
 package scalar
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
@@ -89,7 +90,10 @@ func (b *Binder) quantified(name, junction string, n *ast.A_Expr) (*planv1.Expr,
 		if elements, err = mapAll(elements, b.foldCasts); err != nil {
 			return nil, err
 		}
-		return b.compareEach(model, junction, left, elements)
+		e, err := b.compareEach(model, junction, left, elements)
+		if !errors.Is(err, errRepeatedTooOften) {
+			return e, err
+		}
 	}
 	e, err := expr.Quantified(name, junction == "and", left, right)
 	if err != nil {

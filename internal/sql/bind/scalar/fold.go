@@ -128,9 +128,11 @@ func isConstant(e *planv1.Expr, wanted value.Value) bool {
 // maxNodes limits an expression in which BETWEEN, IN or CASE repeat an operand. Nesting them would otherwise double it each time.
 const maxNodes = 200_000
 
+var errRepeatedTooOften = refusal.At(-1, "54001", "the expression is too complex").WithHint("compute its operand in a subquery in FROM")
+
 func checkRepeated(operand *planv1.Expr, times int) error {
 	if remainingNodes(operand, maxNodes/max(times, 1)) < 0 {
-		return refusal.At(-1, "54001", "the expression is too complex").WithHint("compute its operand in a subquery in FROM")
+		return errRepeatedTooOften
 	}
 	return nil
 }
