@@ -17,7 +17,8 @@ func Comparer(t *planv1.Type) func(a, b Value) int {
 	return func(a, b Value) int { return bytes.Compare(AppendKey(nil, t, a), AppendKey(nil, t, b)) }
 }
 
-// CompareByLabels orders two values of a type that has an enum. The only error is that of LabelIndex.
+// CompareByLabels compares two enums, or two arrays or rows that contain enums, in the order in which the labels were declared. It
+// returns an error if a value has a label that t does not list.
 func CompareByLabels(t *planv1.Type, a, b Value) (int, error) {
 	a, aErr := withLabelIndexes(t, a)
 	b, bErr := withLabelIndexes(t, b)
