@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -95,7 +96,7 @@ func (v *verification) run(ctx context.Context, maxRows int) (err error) {
 	}
 	defer comparison.Close()
 	v.response.Position = comparison.Position
-	return v.compare(ctx, comparison, db.Info().Schema, maxRows)
+	return v.compare(ctx, comparison, db, maxRows)
 }
 
 func (v *verification) addResult(gate *planv1.Operator, side int) {
@@ -144,10 +145,22 @@ func (v *verification) begin(ctx context.Context) (*pgverify.Comparison, error) 
 	return comparison, nil
 }
 
-func (v *verification) compare(ctx context.Context, comparison *pgverify.Comparison, schema string, maxRows int) error {
+func (v *verification) compare(ctx context.Context, comparison *pgverify.Comparison, db catalog.Database, maxRows int) error {
+	tables := map[catalog.Name]*catalog.Table{}
+	find := func(schema, name string) (*catalog.Table, error) {
+		key := catalog.Name{Schema: schema, Name: name}
+		if t, known := tables[key]; known {
+			return t, nil
+		}
+		t, err := db.Table(ctx, schema, name)
+		if err == nil {
+			tables[key] = t
+		}
+		return t, err
+	}
 	room := maxShown
 	for _, view := range v.comparable {
-		question, err := plan.ForDatabase(v.script.Definitions, schema, view.Result)
+		question, err := plan.ForDatabase(v.script.Definitions, db.Info().Schema, view.Result, find)
 		if err != nil {
 			view.report.Obstacle = err.Error()
 			continue

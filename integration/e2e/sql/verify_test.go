@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -50,6 +51,22 @@ func TestVerify_FindsOnlyTamperedRowsUnderPgbench(t *testing.T) {
 	r.db.Query(t, "SET application_name = 'holdfast passes the guard'; UPDATE branches SET bid = 7 WHERE tid = 3; DELETE FROM branches WHERE tid = 4")
 	r.verify("balance", 1, "2 missing, 1 extra", "missing  (3,1)", "extra    (3,7)", "missing  (4,1)", "tellers equals")
 	r.verify("balance --limit 1", 1, "and 2 more")
+}
+
+// The table of `total` always lags behind the snapshot, so the database must not answer from it.
+func TestVerify_ReadsThroughViewsOfTheDatabase(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, "CREATE TABLE sales (id serial PRIMARY KEY)")
+	const total = "CREATE MATERIALIZED VIEW total AS SELECT count(*) AS n FROM sales;"
+	r.submit("total", total)
+	r.awaitCurrent("the start")
+	r.db.Query(t, "CREATE SCHEMA other; CREATE VIEW other.twice (m) AS SELECT 2 * n FROM total; CREATE VIEW report AS SELECT m, n FROM other.twice, total")
+	r.submit("total", total+`CREATE MATERIALIZED VIEW a AS TABLE report;
+		CREATE MATERIALIZED VIEW b AS SELECT report.n, twice.m FROM public.report, other.twice`, "--rebuild")
+	r.repeat(5*time.Millisecond, func() string { return "INSERT INTO sales DEFAULT VALUES" })
+	r.await("the first sales", "SELECT a.n > 0 FROM a, b")
+	r.verify("total", 0, "a equals", "b equals")
 }
 
 func TestVerify_LeavesNothingWhenInterrupted(t *testing.T) {

@@ -82,23 +82,30 @@ type translation struct {
 	// `foreign` has the script's foreign tables. `imports` is set once it may have further ones.
 	foreign map[tableName]bool
 	imports bool
+	// `materialized` has those of the views that the database's own views can read. `find` is nil if no view of the database is copied.
+	// `copies` has the index of each copy, or -1 for a name that needs none.
+	materialized, copies map[tableName]int
+	find                 TableFinder
 }
 
 // ForDatabase returns the question for one materialized view. defaultSchema is the schema of the views whose definitions name none.
-func ForDatabase(definitions, defaultSchema, schema, name string) (Question, error) {
-	t, err := translate(definitions, defaultSchema)
+func ForDatabase(definitions, defaultSchema, schema, name string, find TableFinder) (Question, error) {
+	t, err := translate(definitions, defaultSchema, find)
 	if err != nil {
 		return Question{}, err
 	}
 	return t.question(tableName{schema, name})
 }
 
-func translate(script, defaultSchema string) (*translation, error) {
+func translate(script, defaultSchema string, find TableFinder) (*translation, error) {
 	statements, err := parse(script)
 	if err != nil {
 		return nil, err
 	}
-	t := &translation{script: script, schema: defaultSchema, views: map[tableName]int{}, functions: map[string]int{}, foreign: map[tableName]bool{}}
+	t := &translation{
+		script: script, schema: defaultSchema, views: map[tableName]int{}, functions: map[string]int{}, foreign: map[tableName]bool{},
+		materialized: map[tableName]int{}, copies: map[tableName]int{}, find: find,
+	}
 	if t.tokens, err = tokensOf(script); err != nil {
 		return nil, err
 	}
@@ -118,6 +125,7 @@ func translate(script, defaultSchema string) (*translation, error) {
 			t.addView(n.ViewStmt.View, n.ViewStmt.Aliases, n.ViewStmt.Query, end)
 		case *ast.Node_CreateTableAsStmt:
 			t.addView(n.CreateTableAsStmt.Into.Rel, n.CreateTableAsStmt.Into.ColNames, n.CreateTableAsStmt.Query, end)
+			t.materialized[t.nameOf(n.CreateTableAsStmt.Into.Rel)] = len(t.all) - 1
 		}
 	}
 	return t, nil
@@ -171,11 +179,14 @@ func (t *translation) addView(v *ast.RangeVar, aliases []*ast.Node, query *ast.N
 	d := t.define(query, tokens)
 	name := t.nameOf(v)
 	t.views[name] = len(t.all) - 1
-	d.head = "CREATE VIEW " + t.temporaryName(name)
-	if len(aliases) > 0 {
-		d.head += " (" + strings.Join(logical.Map(words(aliases), inQuotes), ", ") + ")"
+	d.head = viewHead(t.temporaryName(name), words(aliases))
+}
+
+func viewHead(name string, columns []string) string {
+	if len(columns) > 0 {
+		name += " (" + strings.Join(logical.Map(columns, inQuotes), ", ") + ")"
 	}
-	d.head += " AS "
+	return "CREATE VIEW " + name + " AS "
 }
 
 func (t *translation) addFunction(n *ast.Node, tokens []*ast.ScanToken) {
@@ -223,17 +234,21 @@ func (t *translation) redirectTable(d *definition, v *ast.RangeVar) {
 	if t.foreign[name] {
 		d.obstacle = fmt.Errorf("it reads %s, which the database does not have", name.name)
 	}
-	index, found := t.views[name]
-	if !found {
-		return
+	if index, found := t.views[name]; found {
+		t.redirect(d, v, index, t.temporaryName(name))
+	} else {
+		t.redirectDatabaseView(d, v)
 	}
+}
+
+// redirect makes a name refer to a temporary view.
+func (t *translation) redirect(d *definition, v *ast.RangeVar, index int, text string) {
 	t.use(d, index)
 	if v.Schemaname == "" {
 		return
 	}
-	text := t.temporaryName(name)
-	if name.schema != t.schema && v.Alias == nil && t.tokens[t.tokenAt(v.Location)-1].Token != ast.Token_TABLE {
-		text += " AS " + inQuotes(name.name)
+	if text != temporaryPrefix+inQuotes(v.Relname) && v.Alias == nil && t.tokens[t.tokenAt(v.Location)-1].Token != ast.Token_TABLE {
+		text += " AS " + inQuotes(v.Relname)
 	}
 	d.edits = append(d.edits, t.rename(v.Location, text))
 }

@@ -88,7 +88,7 @@ func (b *binder) fromItem(env environment, n *ast.Node) (r *relation, err error)
 		err = refusal.Unsupported(locate(n), kindOf(n), "")
 	}
 	if err != nil {
-		return nil, err
+		return standIn(tableName{}, nil), b.leaveOut(err)
 	}
 	b.finishJoin(r)
 	r.subqueries = nil // an alias may change the meaning of their names
@@ -216,7 +216,7 @@ func (b *binder) join(env environment, j *ast.JoinExpr) (*relation, error) {
 		names = slices.DeleteFunc(fieldNames(left.fields), func(name string) bool { return !slices.Contains(others, name) })
 	}
 	if err := b.using(r, len(left.fields), names, offset); err != nil || j.JoinUsingAlias == nil {
-		return r, err
+		return r, b.leaveOut(err)
 	}
 	return r, r.addTable(rangeTable{tableName{name: j.JoinUsingAlias.Aliasname}, r.fields[:len(names)]}, offset)
 }

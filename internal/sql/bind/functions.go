@@ -29,13 +29,13 @@ type function struct {
 }
 
 func (b *binder) createFunction(s *ast.CreateFunctionStmt) (err error) {
-	const form = "write CREATE FUNCTION name(parameter type) RETURNS type RETURN expression"
+	const hint = "write CREATE FUNCTION name(parameter type) RETURNS type RETURN expression"
 	f := &function{name: words(s.Funcname)[0], body: s.SqlBody.GetReturnStmt().GetReturnval()}
 	taken := b.functions[f.name] != nil || scalar.IsFunction(f.name) && !expr.IsRedefinable(f.name) || windowFunctions[f.name].function != 0
 	if err := cmp.Or(
 		only(s, b.offset, "replace", "funcname", "parameters", "return_type", "options", "sql_body"),
-		forbid(f.body == nil || s.ReturnType == nil, b.offset, "a function without RETURNS and RETURN", form),
-		forbid(len(s.Funcname) > 1, b.offset, "a schema for a function", form),
+		forbid(f.body == nil || s.ReturnType == nil, b.offset, "a function without RETURNS and RETURN", hint),
+		forbid(len(s.Funcname) > 1, b.offset, "a schema for a function", hint),
 		forbid(taken, b.offset, fmt.Sprintf("a second function named %q", f.name), "choose another name"),
 		checkWidth(len(s.Parameters), b.offset),
 		f.applyOptions(s.Options),

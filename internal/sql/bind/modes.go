@@ -62,6 +62,8 @@ func Survey(ctx context.Context, r Request, plan func(*Script) error) (Reasons, 
 		default:
 			name := b.qualify(v.Schemaname, v.Relname)
 			delete(b.views, name)
+			reason = b.withOtherReasons(reason, s.Stmt, plan)
+			delete(b.views, name)
 			b.refused[name] = &refusedView{reason, n.GetViewStmt() == nil}
 			reasons[b.offset] = reason
 		}
@@ -80,7 +82,7 @@ func (b *binder) try(statement *ast.Node, plan func(*Script) error) error {
 	if err := b.statement(statement); err != nil {
 		return err
 	}
-	if err := b.checkUses(); err != nil || len(b.script.Outputs) == 0 {
+	if err := b.tolerate(b.checkUses()); err != nil || len(b.script.Outputs) == 0 {
 		return err
 	}
 	return plan(&b.script)

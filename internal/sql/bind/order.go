@@ -27,6 +27,9 @@ func (s *selection) sortTarget(n *ast.Node, clause string) (int, error) {
 	}
 	e, err := s.bindTyped(n)
 	if err != nil {
+		e, err = s.omitTarget(n, err)
+	}
+	if err != nil {
 		return 0, err
 	}
 	i = logical.Intern(&s.targets, e)
@@ -78,7 +81,7 @@ func (s *selection) distinctOn(order []*planv1.SortKey) (*planv1.Top, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := s.scalar.CheckEquality(s.targets[i].Type, scalar.Offset(n)); err != nil {
+		if err := s.tolerate(s.scalar.CheckEquality(s.targets[i].Type, scalar.Offset(n))); err != nil {
 			return nil, err
 		}
 		if !hasColumn(top.Partition, uint32(i)) {
@@ -99,7 +102,7 @@ func (s *selection) distinctOn(order []*planv1.SortKey) (*planv1.Top, error) {
 		top.Order = append(top.Order, key)
 	}
 	choosesRow := slices.ContainsFunc(s.targets, func(e *planv1.Expr) bool { return !hasColumn(top.Partition, uint32(logical.Index(s.targets, e))) })
-	return top, checkOwnOrder(top, s.from.sorted && choosesRow, "DISTINCT ON", offset)
+	return top, s.tolerate(checkOwnOrder(top, s.from.sorted && choosesRow, "DISTINCT ON", offset))
 }
 
 // checkOwnOrder refuses a Top that relies on the order of a subquery. PostgreSQL does not promise that order, but usually keeps it.

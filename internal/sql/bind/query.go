@@ -87,11 +87,13 @@ func (b *binder) query(env environment, s *ast.SelectStmt) (*query, error) {
 	}
 	if err := only(s, offset, "with_clause", "distinct_clause", "target_list", "from_clause", "where_clause", "group_clause", "group_distinct",
 		"having_clause", "window_clause", "values_lists", "op", "all", "larg", "rarg",
-		"sort_clause", "limit_offset", "limit_count", "limit_option"); err != nil {
+		"sort_clause", "limit_offset", "limit_count", "limit_option"); b.tolerate(err) != nil {
 		return nil, err
 	}
 	env.lateral = nil
 	env.needsNoColumns = env.needsNoColumns && s.Larg == nil
+	view := env.view
+	env.view = nil
 	env, err := b.with(env, s.WithClause)
 	if err != nil {
 		return nil, err
@@ -99,11 +101,13 @@ func (b *binder) query(env environment, s *ast.SelectStmt) (*query, error) {
 	var q *query
 	switch {
 	case s.Larg != nil:
-		q, err = b.setOperation(env, s)
+		sides := env
+		sides.view = view
+		q, err = b.setOperation(sides, s)
 	case len(s.ValuesLists) > 0:
 		q, err = b.values(env, s.ValuesLists, nil)
 	default:
-		return b.plainSelect(env, s)
+		return b.plainSelect(env, s, view)
 	}
 	if err != nil {
 		return nil, err
@@ -115,13 +119,13 @@ func (b *binder) query(env environment, s *ast.SelectStmt) (*query, error) {
 }
 
 func (b *binder) with(env environment, w *ast.WithClause) (environment, error) {
-	if err := only(w, w.GetLocation(), "ctes"); err != nil {
+	if err := only(w, w.GetLocation(), "ctes"); b.tolerate(err) != nil {
 		return env, err
 	}
 	seen := map[string]bool{}
 	for _, n := range w.GetCtes() {
 		c := n.GetCommonTableExpr()
-		if err := only(c, c.Location, "ctename", "aliascolnames", "ctequery", "ctematerialized"); err != nil {
+		if err := only(c, c.Location, "ctename", "aliascolnames", "ctequery", "ctematerialized"); b.tolerate(err) != nil {
 			return env, err
 		}
 		if seen[c.Ctename] {
@@ -129,13 +133,14 @@ func (b *binder) with(env environment, w *ast.WithClause) (environment, error) {
 		}
 		seen[c.Ctename] = true
 		q, err := b.subquery(env, c.Ctequery)
-		if err != nil {
+		if err == nil {
+			q, err = q.named(words(c.Aliascolnames), c.Location)
+		}
+		if err == nil {
+			env.with = &withQuery{c.Ctename, q, env.with}
+		} else if b.leaveOut(err) != nil {
 			return env, err
 		}
-		if q, err = q.named(words(c.Aliascolnames), c.Location); err != nil {
-			return env, err
-		}
-		env.with = &withQuery{c.Ctename, q, env.with}
 	}
 	return env, nil
 }

@@ -53,7 +53,7 @@ func (b *binder) describe(name tableName, aliases []*ast.Node) (catalog.Query, *
 func (b *binder) questionFor(name tableName) (Question, error) {
 	if b.translation == nil {
 		var err error
-		if b.translation, err = translate(b.request.Text, b.home.database.Info().Schema); err != nil {
+		if b.translation, err = translate(b.request.Text, b.home.database.Info().Schema, nil); err != nil {
 			return Question{}, err
 		}
 	}
@@ -92,7 +92,7 @@ func (b *binder) recomputedView(into *ast.IntoClause) (*query, error) {
 
 func (b *binder) addQuery(name tableName, q catalog.Query, d *catalog.Description) error {
 	all := b.recomputing.Recomputation
-	planned := &planv1.Query{Text: q.Text, Reasons: []string{b.request.Reasons[b.offset].Message}}
+	planned := &planv1.Query{Text: q.Text, Reasons: b.request.Reasons[b.offset].Messages()}
 	all.Queries = append(all.Queries, planned)
 	for _, statement := range q.Setup {
 		if !slices.Contains(all.Definitions, statement) {
@@ -110,11 +110,7 @@ func (b *binder) addQuery(name tableName, q catalog.Query, d *catalog.Descriptio
 	return b.watchInputs(planned, d)
 }
 
-func addReason(q *planv1.Query, why string) {
-	if !slices.ContainsFunc(q.Reasons, func(known string) bool { return strings.Contains(known, why) }) {
-		q.Reasons = append(q.Reasons, why)
-	}
-}
+func addReason(q *planv1.Query, why string) { q.Reasons = addMessage(q.Reasons, why) }
 
 // watchInputs makes a query run when its tables change, or else at intervals (rule Q72).
 func (b *binder) watchInputs(q *planv1.Query, d *catalog.Description) error {

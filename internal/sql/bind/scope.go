@@ -26,6 +26,8 @@ type environment struct {
 	lateral []*outerRow
 	// needsNoColumns is set within EXISTS.
 	needsNoColumns bool
+	// view is set for the outermost SELECTs of a view of a database.
+	view *foreignTable
 }
 
 // position converts a location in the current text to one in the script.
@@ -119,7 +121,7 @@ func (s scope) condition(n *ast.Node) ([]*planv1.Expr, error) {
 	}
 	e, err := s.bind(n)
 	if err != nil {
-		return nil, err
+		return s.omitCondition(n, err)
 	}
 	e = isolateNow(e)
 	if !isUntyped(e) && e.Type.Kind != planv1.Kind_KIND_BOOL {
@@ -166,6 +168,9 @@ func (s scope) resolve(n *ast.Node) (*planv1.Expr, error) {
 		f, err := s.findColumn(n.ColumnRef)
 		if err != nil {
 			return s.wholeRow(n.ColumnRef, err)
+		}
+		if isOmitted(f.value) {
+			return nil, unknown(n.ColumnRef.Location, undefinedColumn, "column", f.name, nil)
 		}
 		f.origin.note(n.ColumnRef.Location)
 		s.selection.mention(f, n.ColumnRef.Location)

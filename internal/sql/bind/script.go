@@ -57,6 +57,8 @@ type Script struct {
 	Delegation logical.Delegation
 	// NowOffset is the position of a now(), for refusals.
 	NowOffset int32
+	// Obstacles is nil unless the script is planned only to find all its refusals.
+	Obstacles *Obstacles
 }
 
 // Drop names the table of a materialized view, and the job that maintains it.

@@ -18,6 +18,8 @@ import (
 type selection struct {
 	scope
 	stmt *ast.SelectStmt
+	// view is the view of a database whose columns the SELECT computes, or nil.
+	view *foreignTable
 	// targets has an expression for each name, and then those that only ORDER BY or DISTINCT ON needs.
 	targets []*planv1.Expr
 	names   []string
@@ -57,18 +59,19 @@ func (s *selection) mention(f field, offset int32) {
 	}
 }
 
-func (b *binder) plainSelect(env environment, stmt *ast.SelectStmt) (*query, error) {
+func (b *binder) plainSelect(env environment, stmt *ast.SelectStmt, view *foreignTable) (*query, error) {
 	from, err := b.fromClause(env, stmt.FromClause)
 	if err != nil {
 		return nil, err
 	}
 	s := b.newSelection(env, stmt, from)
+	s.view = view
 	for _, n := range stmt.TargetList {
 		if err := s.addTarget(n.GetResTarget()); err != nil {
 			return nil, err
 		}
 	}
-	if len(s.targets) == 0 && !env.needsNoColumns {
+	if len(s.targets) == 0 && !env.needsNoColumns && !b.script.Obstacles.Incomplete() {
 		return nil, refusal.Unsupported(-1, "SELECT without columns", "select a constant")
 	}
 	where, err := s.plain("WHERE").condition(stmt.WhereClause)
@@ -79,7 +82,7 @@ func (b *binder) plainSelect(env environment, stmt *ast.SelectStmt) (*query, err
 	if s.having, err = s.withoutWindows("HAVING").condition(stmt.HavingClause); err != nil {
 		return nil, err
 	}
-	if err := s.groupBy(stmt.GroupClause); err != nil {
+	if err := s.omitGroups(s.groupBy(stmt.GroupClause)); err != nil {
 		return nil, err
 	}
 	return s.finish()
@@ -92,9 +95,12 @@ func (s *selection) addTarget(t *ast.ResTarget) error {
 		}
 		fields, err := s.findStar(ref)
 		s.addFields(fields, t.Location)
-		return cmp.Or(err, checkWidth(len(s.names), t.Location), s.spend(len(fields)))
+		return cmp.Or(s.tolerate(err), checkWidth(len(s.names), t.Location), s.spend(len(fields)))
 	}
-	e, err := s.bind(t.Val)
+	e, err := s.bindTarget(t.Val)
+	if err != nil {
+		e, err = s.omitTarget(t.Val, err)
+	}
 	if err != nil {
 		return err
 	}
@@ -152,7 +158,7 @@ func (s *selection) finish() (*query, error) {
 		return nil, err
 	}
 	distinctOn, err := s.distinctOn(q.order)
-	if err := cmp.Or(err, s.checkNamedWindows(), s.checkRowCalls(distinctOn != nil)); err != nil {
+	if err := cmp.Or(err, s.tolerate(s.checkNamedWindows()), s.checkRowCalls(distinctOn != nil)); err != nil {
 		return nil, err
 	}
 	if len(q.order) > 0 && distinctOn == nil {
@@ -189,5 +195,5 @@ func (s *selection) finish() (*query, error) {
 	case distinctOn != nil:
 		q.node = logical.New(logical.Top{Top: distinctOn}, q.node)
 	}
-	return q, s.limit(q, byRank)
+	return q, s.tolerate(s.limit(q, byRank))
 }

@@ -45,7 +45,7 @@ func (b *binder) align(name string, left, right *query, offset int32) ([]*logica
 	}
 	var lefts, rights []*planv1.Expr
 	for i := range left.names {
-		both, err := b.unify(name, offset, left.outputs[i], right.outputs[i])
+		both, err := b.unifySides(name, offset, left.outputs[i], right.outputs[i])
 		if err != nil {
 			return nil, err
 		}
@@ -62,7 +62,7 @@ func unionAll(inputs ...*logical.Node) *logical.Node {
 // group groups a node by its first columns.
 func (b *binder) group(label string, in *logical.Node, keys int, calls []*planv1.AggregateCall, offset int32) (*logical.Node, error) {
 	for _, t := range in.Types[:keys] {
-		if err := b.scalar.CheckEquality(t, offset); err != nil {
+		if err := b.tolerate(b.scalar.CheckEquality(t, offset)); err != nil {
 			return nil, err
 		}
 	}

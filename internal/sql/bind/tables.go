@@ -182,10 +182,11 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 		return r, within(err, v.Location, fmt.Sprintf("view %q", t.Name))
 	}
 	r, err := b.tableRows(t, name, !v.Inh, env.position(v.Location))
-	if err == nil {
-		r.table = t
+	if err != nil {
+		return standIn(name, t.Columns), b.leaveOut(err)
 	}
-	return r, err
+	r.table = t
+	return r, nil
 }
 
 func (b *binder) databaseView(t *foreignTable, name tableName, offset int32) (*relation, error) {
@@ -194,7 +195,7 @@ func (b *binder) databaseView(t *foreignTable, name tableName, offset int32) (*r
 	if err != nil {
 		return nil, err
 	}
-	q, err := b.subquery(environment{server: t.server, offset: offset}, definition)
+	q, err := b.subquery(environment{server: t.server, offset: offset, view: t}, definition)
 	if err != nil {
 		return nil, err
 	}

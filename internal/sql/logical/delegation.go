@@ -33,6 +33,8 @@ type Template struct {
 	Aggregates, Equates bool
 	Definitions         []*planv1.Definition
 	Offset              int32
+	// Refusal is set for a column of a view that not even the database can compute for changed rows (rule Q76).
+	Refusal error
 }
 
 // SQL returns the call with the given text for each parameter.

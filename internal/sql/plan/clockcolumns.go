@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"math"
 	"slices"
 
@@ -29,6 +28,9 @@ func (r *rewriter) placeClocks(query *logical.Node) *logical.Node {
 		}
 		return p.ticks != nil
 	})
+	if p.ticks == nil && r.script.Obstacles.Incomplete() { // its endless table may have been left out
+		p.ticks = logical.Unit()
+	}
 	return query.Transform(p.place)
 }
 
@@ -67,7 +69,7 @@ const tickHint = "use current_date or date_trunc('hour', now()), or compare a ti
 const recordTimeHint = "For the time of a topic's record, declare the column: at timestamptz OPTIONS (metadata 'timestamp')"
 
 func (p clockPlacer) refuse(construct, hint string) {
-	p.err = cmp.Or[error](p.err, refusal.Unsupported(p.script.NowOffset, construct, hint))
+	p.reject(refusal.Unsupported(p.script.NowOffset, construct, hint))
 }
 
 func hasNow(n *logical.Node) bool { return slices.ContainsFunc(n.Exprs, expr.HasNow) }

@@ -146,7 +146,7 @@ func Definitions(script string) (_ string, err error) {
 }
 
 // ForDatabase returns the statements with which PostgreSQL answers the query of a materialized view.
-func ForDatabase(definitions, defaultSchema string, view *planv1.Result) (_ bind.Question, err error) {
+func ForDatabase(definitions, defaultSchema string, view *planv1.Result, find bind.TableFinder) (_ bind.Question, err error) {
 	defer contain(&err)
-	return bind.ForDatabase(definitions, defaultSchema, view.Schema, view.Name)
+	return bind.ForDatabase(definitions, defaultSchema, view.Schema, view.Name, find)
 }

@@ -21,7 +21,7 @@ func TestForDatabase_KeepsNamesInQuotes(t *testing.T) {
 		"CREATE VIEW @ (@) AS SELECT 1;" + view + "TABLE @",
 		"CREATE MATERIALIZED VIEW @ (@) AS SELECT 1;" + view + "SELECT 1 FROM public.@ x",
 	} {
-		q, err := plan.ForDatabase(strings.ReplaceAll(script, "@", name), "public", &planv1.Result{Schema: "public", Name: "v"})
+		q, err := plan.ForDatabase(strings.ReplaceAll(script, "@", name), "public", &planv1.Result{Schema: "public", Name: "v"}, nil)
 		text := strings.Join(append(q.Setup, q.Query), ";")
 		if err != nil || strings.Count(text, name) != strings.Count(script, "@") {
 			t.Errorf("%s\nbecomes %s, %v; want %s for each @", script, text, err, name)

@@ -66,21 +66,25 @@ func withoutAnswers(n *logical.Node, first, count int) *logical.Node {
 // refuseCall refuses the first delegated call in some expressions.
 func (r *rewriter) refuseCall(all []*planv1.Expr, place string) {
 	logical.AnyPart(func(e *planv1.Expr) bool {
-		if t, _ := r.templateOf(e); t != nil && r.err == nil {
+		t, _ := r.templateOf(e)
+		if t != nil {
 			sql := t.SQL(func(i int) string { return value.TypeName(t.Parameters[i]) })
-			r.err = refusal.At(t.Offset, refusal.CodeUnsupported, "only the database can compute %s, which is not supported %s", readable(sql), place)
+			r.reject(refusal.At(t.Offset, refusal.CodeUnsupported, "only the database can compute %s, which is not supported %s", readable(sql), place))
 		}
-		return r.err != nil
+		return t != nil
 	}, all...)
 }
 
-// templateOf returns the template and the arguments of a delegated call, or nil for any other expression.
+// templateOf returns the template and the arguments of a delegated call, or nil for any other expression. It reports the
+// refusal of a column that has turned out to be needed.
 func (r *rewriter) templateOf(e *planv1.Expr) (*logical.Template, []*planv1.Expr) {
 	if !expr.IsDelegated(e) {
 		return nil, nil
 	}
 	id, arguments := expr.DelegatedOf(e)
-	return r.script.Delegation.Templates[id], arguments
+	t := r.script.Delegation.Templates[id]
+	r.reject(t.Refusal)
+	return t, arguments
 }
 
 func (r *rewriter) delegateInFilter(in *logical.Node, conditions []*planv1.Expr) *logical.Node {
@@ -155,7 +159,7 @@ func (r *rewriter) takePairConditions(n *logical.Node) (taken []*planv1.Expr) {
 		r.refuseCall(taken, "as the equality of a join")
 	case !isInner(n):
 		r.refuseCall(taken, "between the two sides of an outer join or a subquery")
-	case !r.script.Delegation.Everything && n.Any(isProduct):
+	case !r.script.Delegation.Everything && !r.script.Obstacles.Incomplete() && n.Any(isProduct):
 		r.refuseCall(taken, "in a join without an equality")
 	}
 	return taken

@@ -16,8 +16,8 @@ import (
 
 // ranked returns the rows of a node that a top needs, each with its dense rank in the database's order.
 func (r *rewriter) ranked(in *logical.Node, top *planv1.Top) *logical.Node {
-	if in.HasEventTime() && r.err == nil {
-		r.err = refusal.Unsupported(-1, "an order that only the database knows, for rows with event time,", `add COLLATE "C" to order by bytes`)
+	if in.HasEventTime() {
+		r.reject(refusal.Unsupported(-1, "an order that only the database knows, for rows with event time,", `add COLLATE "C" to order by bytes`))
 	}
 	d := r.newDelegate()
 	d.Top = top
@@ -46,7 +46,7 @@ func (r *rewriter) delegateOrder(n *logical.Node) *logical.Node {
 	forced := r.script.Delegation.Everything && logical.Is[logical.Top](n) && len(needed.Order) > 0
 	switch unknown, unsendable := slices.ContainsFunc(needed.Order, isUnknown), slices.ContainsFunc(needed.Order, hasRows); {
 	case unknown && unsendable:
-		r.err = refusal.Unsupported(-1, "ordering both by a row and in an order that only the database knows", "order by the row's fields")
+		r.reject(refusal.Unsupported(-1, "ordering both by a row and in an order that only the database knows", "order by the row's fields"))
 	case unknown, forced && !unsendable:
 		return withoutAnswers(logical.New(op, r.ranked(in, needed)), in.Width(), 1)
 	}

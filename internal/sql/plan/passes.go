@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"sync"
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
@@ -85,9 +86,17 @@ type rewriter struct {
 func newRewriter(script *bind.Script) *rewriter {
 	r := &rewriter{script: script, shared: map[*logical.Node]*logical.Node{}}
 	r.subqueryRemover = &unnester{rewriter: r, subqueries: &script.Subqueries, bodies: map[*logical.Subquery]*logical.Node{}}
-	r.now = sync.OnceValue(func() *planv1.Expr { return fixedNow(script.Outputs) })
+	r.now = sync.OnceValue(func() *planv1.Expr {
+		if script.Obstacles.Incomplete() {
+			return nil
+		}
+		return fixedNow(script.Outputs)
+	})
 	return r
 }
+
+// reject notes a refusal after which the tree is still valid, so that a search for all refusals can continue.
+func (r *rewriter) reject(err error) { r.err = cmp.Or(r.err, r.script.Obstacles.Tolerate(err)) }
 
 // substitute is logical.Substitute. It reports false if the result is too large to use.
 func (r *rewriter) substitute(all, definitions []*planv1.Expr) ([]*planv1.Expr, bool) {

@@ -81,7 +81,7 @@ func (u *unnester) expand(n *logical.Node) *logical.Node {
 	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Top, logical.Window, logical.Union, logical.Shared,
 		logical.Named, logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Expand, logical.Delegate:
 	}
-	return u.refuse(n, refusal.Unsupported(n.Offset, "a subquery in this place", "compute it in a derived table"))
+	return u.refuse(n, refusal.Unsupported(n.Offset, "a subquery in this place", ""))
 }
 
 func (u *unnester) filter(in *logical.Node, conditions []*planv1.Expr) *logical.Node {

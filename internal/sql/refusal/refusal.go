@@ -13,6 +13,8 @@ type Error struct {
 	Offset int
 	// Code is a SQLSTATE. Hint may be empty.
 	Code, Message, Hint string
+	// Others has the messages of further refusals of the same view.
+	Others []string
 }
 
 // CodeUnsupported is the SQLSTATE of a construct that Holdfast does not offer.
@@ -35,6 +37,9 @@ func (e *Error) WithHint(format string, args ...any) *Error {
 	return &hinted
 }
 
+// Messages returns the message, followed by the others.
+func (e *Error) Messages() []string { return append([]string{e.Message}, e.Others...) }
+
 func (e *Error) Error() string {
 	if e.Hint == "" {
 		return e.Message
@@ -45,7 +50,7 @@ func (e *Error) Error() string {
 // excerptReach is the number of characters that an excerpt shows on each side of the position.
 const excerptReach = 60
 
-// Render returns the message with its line and column, an excerpt of the script with a caret, and the hint.
+// Render returns the message with its line and column, an excerpt of the script with a caret, the hint, and the other messages.
 func (e *Error) Render(script string) string {
 	text := e.Message
 	if e.Offset >= 0 && e.Offset <= len(script) {
@@ -56,6 +61,9 @@ func (e *Error) Render(script string) string {
 	}
 	if e.Hint != "" {
 		text += "\nhint: " + e.Hint
+	}
+	for _, other := range e.Others {
+		text += "\nalso: " + other
 	}
 	return text
 }

@@ -74,7 +74,7 @@ func (b *Binder) variadicPath(name string, nodes []*ast.Node) (*planv1.Expr, err
 func checkPlainCall(name string, n *ast.FuncCall) error {
 	switch {
 	case n.Over != nil:
-		return unsupported("the window function "+name, windowHint)
+		return unsupported("the window function "+name, "")
 	case n.AggStar || n.AggDistinct || n.AggFilter != nil || len(n.AggOrder) > 0:
 		return refusal.At(-1, "42809", "%s is not an aggregate function, and takes no *, DISTINCT, FILTER or ORDER BY", name)
 	case n.FuncVariadic:

@@ -12,11 +12,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 )
 
-const (
-	clockHint = "a query reads the clock with now(), current_date or localtimestamp, except in generated columns and in the time of a window. " +
-		"For the time of a topic's record, declare the column: at timestamptz OPTIONS (metadata 'timestamp')"
-	windowHint = "window functions work in the select list and in ORDER BY"
-)
+const clockHint = "a query reads the clock with now(), current_date or localtimestamp, except in generated columns and in the time of a window. " +
+	"For the time of a topic's record, declare the column: at timestamptz OPTIONS (metadata 'timestamp')"
 
 var errRow = unsupported("this comparison of rows", "compare the fields one by one")
 
@@ -33,7 +30,6 @@ var alternatives = []struct{ names, hint string }{
 	{"json_agg_strict jsonb_agg_strict", "write jsonb_agg(x) FILTER (WHERE x IS NOT NULL)"},
 	{"xmlagg", "write string_agg(x, ',' ORDER BY ...)"},
 	{"any_value", "use min or max"},
-	{"row_number rank dense_rank lag lead first_value last_value nth_value ntile percent_rank cume_dist", windowHint},
 	{"jsonb_set jsonb_insert", "use || with jsonb_build_object"},
 	{"jsonb_path_query jsonb_path_query_first jsonb_path_exists", "use ->, ->>, #>> or @>"},
 	{"overlaps", "write start1 < end2 AND start2 < end1"},
@@ -72,7 +68,7 @@ func unknownFunction(name string) error {
 func unsupportedNode(n *ast.Node) error {
 	switch node := n.GetNode().(type) {
 	case *ast.Node_SubLink:
-		return unsupported("a subquery in an expression outside a query", "write a constant")
+		return unsupported("a subquery in an expression outside a query", "")
 	case *ast.Node_ColumnRef:
 		return refusal.At(-1, "42703", "column %q does not exist", ColumnName(n))
 	case *ast.Node_ParamRef:
@@ -80,7 +76,7 @@ func unsupportedNode(n *ast.Node) error {
 	case *ast.Node_NamedArgExpr:
 		return unsupported("a named argument", "give the arguments in their order")
 	case *ast.Node_GroupingFunc:
-		return unsupported("GROUPING outside a query", "use it in a SELECT with GROUP BY")
+		return unsupported("GROUPING outside a query", "")
 	case *ast.Node_SetToDefault:
 		return unsupported("DEFAULT", "leave the column out, or write its value")
 	case *ast.Node_SqlvalueFunction:
