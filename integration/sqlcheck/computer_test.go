@@ -19,11 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
-// The options of CREATE DATABASE for two orders that the nodes do not know.
-const (
-	english = "LOCALE 'en_US.UTF-8'"
-	icu     = "LOCALE_PROVIDER icu ICU_LOCALE 'en-US' LOCALE 'C.UTF-8'"
-)
+const english, icu = postgrestest.English, postgrestest.ICU
 
 // computer is the part of a database that answers delegated calls. It remembers names and types until the next reset.
 type computer struct {
@@ -60,13 +56,10 @@ func (c *computer) TypeOf(ctx context.Context, call *planv1.DelegatedCall) (_ *p
 
 // startComputing starts a database that computes. Its user may create any extension.
 func startComputing(t testing.TB, locale string) *database {
-	postgrestest.ProvideEnglish(t)
 	server := startServer(t)
-	if locale == icu && server.Version(t) < 15 {
-		t.Skip("a database under ICU needs PostgreSQL 15")
-	}
-	server.Query(t, "RESET ROLE; ALTER ROLE app SUPERUSER; CREATE DATABASE shop2 OWNER app TEMPLATE template0 "+locale)
-	d := openDatabase(t, server.URL()+"2")
+	server.UseLocale(locale)
+	server.Query(t, "RESET ROLE; ALTER ROLE app SUPERUSER")
+	d := openDatabase(t, server.URL())
 	d.computer = &computer{
 		Computer: d.catalog.Database.(catalog.Computer), names: map[string]func() ([]catalog.Object, string, error){},
 		types: map[string]*planv1.Type{}, pool: pgcompute.NewPool(t.Context(), &connector.Env{}, await.Patience()),

@@ -75,6 +75,22 @@ func TestDelegated_Refusals(t *testing.T) {
 	d.checkMistakes(t)
 }
 
+func TestDelegated_EverythingOnRequest(t *testing.T) {
+	d := startDelegated(t)
+	var all []*comparison
+	for _, query := range []string{"SELECT id + 1 AS x FROM p", "SELECT id FROM p WHERE id > 2", "SELECT sum(id) FROM p", "SELECT max(id) FROM p", "SELECT id FROM p ORDER BY id LIMIT 2"} {
+		for _, everything := range []bool{false, true} {
+			d.computer.everything = everything
+			c := d.compare(0, asView(query), query)
+			if c.delegates() != everything {
+				t.Errorf("%s: delegates is %t, want %t", query, c.delegates(), everything)
+			}
+			all = append(all, c)
+		}
+	}
+	d.follow("everything", all, statements(t, "delegated/changes.sql"))
+}
+
 // For each seed, one of the two databases gets all that it can compute.
 func TestDelegated_Generated(t *testing.T) {
 	for place, name := range []string{"libc", "icu"} {

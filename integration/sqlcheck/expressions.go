@@ -63,6 +63,8 @@ func (g *Generator) expression(scope []term, f *family, depth int) term {
 	case !f.comparable:
 	case g.Clock && depth > 0 && clockValues[f.column] != nil && g.chance(8):
 		return term{text: g.expand(oneOf(g, clockValues[f.column]...), scope, 0), family: f}
+	case g.Delegated && depth > 0 && delegatedValues[f.column] != nil && g.chance(8):
+		return term{text: g.expand(oneOf(g, delegatedValues[f.column]...), scope, 0), family: f}
 	case depth > 0 && f.ordered && g.nests(10):
 		return g.scalar(scope, f)
 	case depth > 0 && g.chance(30):

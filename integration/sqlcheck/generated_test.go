@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/sqlcheck"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 var (
-	firstSeed  = flag.Uint64("sql.seed", sqlcheck.DefaultSeed(), "the seed of the first schema")
+	firstSeed  = flag.Uint64("sql.seed", testseed.OfCommit(), "the seed of the first schema")
 	queryCount = flag.Uint64("sql.queries", 500, "the number of generated queries")
 )
 
@@ -46,6 +47,7 @@ func (d *database) runSeed(seed uint64, subqueries, windows bool) (all []*compar
 	g.MayFail = true
 	g.Subqueries = subqueries
 	g.Windows = windows
+	g.Delegated = d.computer != nil
 	d.reset(g.Schema(), g.Tables()...)
 	for i := range uint64(queriesPerSchema) {
 		queries := []string{d.withinLimits(g)}

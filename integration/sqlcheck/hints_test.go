@@ -19,10 +19,27 @@ func (n namesOnly) Database(context.Context, map[string]string) (catalog.Databas
 	return struct{ catalog.Database }{n.catalog}, nil
 }
 
+func TestHints_AreAllFollowed(t *testing.T) {
+	hints := startWritten(t).followQueryHints(t)
+	d := startComputing(t, english)
+	d.reset(strings.Join(statements(t, "schema.sql"), ";"))
+	followed := strings.Join(append(hints, d.followScriptHints(t)...), "\n")
+	inSource := hintsInSource(t)
+	if len(inSource) < 150 {
+		t.Errorf("found only %d hints in the source; update hintArguments", len(inSource))
+	}
+	for text, file := range inSource {
+		if !strings.Contains(followed, text) {
+			t.Errorf("no test follows the hint %q of %s; add a case to testdata/hints.sql or hintscripts.sql", text, file)
+		}
+	}
+}
+
+// followQueryHints checks the cases of hints.sql, and returns their hints.
+//
 // Each case has a refused query, a part of its hint, and a query that follows the hint. That query must give PostgreSQL's answer to
 // the refused one, unless the hint has a tilde because it proposes another meaning.
-func TestHints_LeadToAnAnswer(t *testing.T) {
-	d := startWritten(t)
+func (d *database) followQueryHints(t *testing.T) (hints []string) {
 	var all []*comparison
 	for _, text := range statements(t, "hints.sql") {
 		first, rewritten, _ := strings.Cut(text, "\n")
@@ -32,6 +49,8 @@ func TestHints_LeadToAnAnswer(t *testing.T) {
 		_, err := plan.Compile(t.Context(), request)
 		if r, ok := errors.AsType[*refusal.Error](err); !ok || !strings.Contains(r.Hint, hint) {
 			t.Errorf("%s: got %v, want a refusal with that hint", first, err)
+		} else {
+			hints = append(hints, r.Hint)
 		}
 		if differs {
 			query = rewritten
@@ -39,6 +58,7 @@ func TestHints_LeadToAnAnswer(t *testing.T) {
 		all = append(all, d.compare(0, asView(rewritten), query))
 	}
 	d.follow("hints.sql", all, statements(t, "changes.sql")[:2])
+	return hints
 }
 
 func TestHints_PartitionsWithoutAKey(t *testing.T) {

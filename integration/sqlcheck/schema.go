@@ -19,6 +19,8 @@ type Generator struct {
 	Windows bool
 	// RowFunctions lets queries call functions that return rows, and Clock lets them read now() and current_date.
 	RowFunctions, Clock bool
+	// Delegated lets queries have expressions that only the database can compute. Set it before calling Schema.
+	Delegated bool
 
 	random  *rand.Rand
 	tables  []table
@@ -108,7 +110,7 @@ func columnNames(columns []column) string {
 	return list(each(columns, func(c column) string { return c.name }))
 }
 
-// Schema returns the statements that create and fill the tables. The database's collation must be C.
+// Schema returns the statements that create and fill the tables.
 func (g *Generator) Schema() string {
 	statements := []string{"CREATE TYPE mood AS ENUM ('sad', 'ok', 'happy')"}
 	rows := 7
@@ -124,6 +126,9 @@ func (g *Generator) Schema() string {
 		}
 		statements = append(statements, fmt.Sprintf("CREATE TABLE %s (%s)", t.name, list(elements)),
 			fmt.Sprintf("ALTER TABLE %s REPLICA IDENTITY %s", t.name, identity), g.insert(t, rows))
+	}
+	if g.Delegated {
+		statements = append(statements, functions)
 	}
 	return strings.Join(statements, ";\n")
 }

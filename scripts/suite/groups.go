@@ -213,6 +213,15 @@ var rotationGroups = []group{
 		needs: cluster, goTest: newestPostgres,
 	},
 	{name: "postgres", tier: rotation, part: 8, packages: list("internal/sql/expr"), tests: "^TestOracle", variant: true, goTest: newestPostgres},
+	{
+		name: "postgres", tier: rotation, part: 8, packages: list("integration/e2e/sql"), tests: "^TestExtensions_", variant: true,
+		needs: list("programs"), goTest: list("scripts/postgres-newest.sh", "--extensions", "go", "test"),
+	},
+	// Two schemas have both locales.
+	{
+		name: "sql", tier: rotation, part: 7, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
+		flags: list("-sql.queries=13"), env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "postgres"),
+	},
 }
 
 var (
@@ -272,7 +281,7 @@ var releaseGroups = []group{
 	},
 	{
 		name: "large-state", tier: release, packages: list("integration/e2e/sql"), tests: "^TestMemory_", variant: true,
-		flags: list("-sql.queries=52"), env: list("HOLDFAST_TEST_PATIENCE=10m"), needs: list("programs", "postgres"), limit: longRun,
+		flags: list("-sql.queries=52", "-sql.memory-seed=1"), env: list("HOLDFAST_TEST_PATIENCE=10m"), needs: list("programs", "postgres"), limit: longRun,
 	},
 	{
 		name: "large-files", tier: release, packages: list("integration/e2e/limits"), tests: "^TestLargeFiles_",

@@ -10,10 +10,13 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/sqlcheck"
+	"github.com/holdfast-io/holdfast/internal/testseed"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
 var (
-	firstSeed  = flag.Uint64("sql.seed", sqlcheck.DefaultSeed(), "the seed of the first schema")
+	firstSeed  = flag.Uint64("sql.seed", testseed.OfCommit(), "the seed of the first schema")
 	queryCount = flag.Int("sql.queries", 3, "the number of generated queries")
 )
 
@@ -27,18 +30,31 @@ func TestGenerated_EveryStateIsPostgreSQLs(t *testing.T) {
 	}
 }
 
+// generate returns an oracle whose queries take the three ways in turn, and the indexes of those in each mode. The seed chooses the locale.
+func generate(t *testing.T, g *sqlcheck.Generator, seed uint64, count int) (o *oracle, incremental, others []int) {
+	r := newRig(t)
+	r.db.UseLocale([]string{postgrestest.English, postgrestest.ICU}[seed%2])
+	o = oracleOn(r, g.Schema())
+	ways := []string{onNodes, delegated, recomputed}
+	var queries []string
+	for i := range max(count, len(ways)) {
+		way := ways[i%len(ways)]
+		queries = append(queries, o.draw(g, way, i < len(ways)))
+		if way == recomputed {
+			others = append(others, i)
+		} else {
+			incremental = append(incremental, i)
+		}
+	}
+	o.ask(queries)
+	return o, incremental, others
+}
+
 func survive(t *testing.T, seed uint64, count int) {
 	g := sqlcheck.New(seed)
-	g.Subqueries = true
-	g.Windows = true
-	schema := g.Schema()
-	var queries []string
-	var indexes []int
-	for i := range count {
-		queries = append(queries, smallQuery(g))
-		indexes = append(indexes, i)
-	}
-	o, groups := newOracle(t, schema, queries), slices.Collect(slices.Chunk(indexes, viewsPerJob))
+	g.Subqueries, g.Windows, g.RowFunctions, g.Delegated = true, true, true, true
+	o, incremental, others := generate(t, g, seed, count)
+	groups := slices.Collect(slices.Chunk(incremental, viewsPerJob))
 	extra := make(chan string, 1)
 	stop := o.repeat(60*time.Millisecond, func() string {
 		select {
@@ -50,17 +66,23 @@ func survive(t *testing.T, seed uint64, count int) {
 	})
 	for i, group := range groups {
 		job := fmt.Sprint("job", i)
-		o.await("the views of "+job, o.maintain(job, group))
+		o.await("the views of "+job, o.maintain(job, group, "--set", "sql.mode=incremental"))
 		o.read(job, len(group))
 	}
+	isDelegate := func(op *holdfastv1.Operator) bool { return strings.Contains(op.String(), "delegate") }
+	if !slices.ContainsFunc(o.cluster.MustDescribe("job0").GetSpec().GetOperators(), isDelegate) {
+		t.Fatal("the first job delegates nothing")
+	}
+	o.recompute(others)
 	kill := o.kills()[int(seed)%len(o.kills())]
 	faults := append(o.kills(),
+		fault{"a kill of the recomputing node", func() { o.killNodeOf(recomputingJob, sourceNode) }},
 		fault{"two rescales", func() {
 			o.rescale(2)
 			o.check("a rescale")
 			o.rescale(3)
 		}},
-		fault{"TRUNCATE", func() { extra <- "TRUNCATE " + strings.Join(g.Tables()[:2], ", ") }},
+		fault{"TRUNCATE", func() { extra <- "TRUNCATE " + strings.Join(g.Tables(), ", ") }},
 		fault{"a rebuild with " + kill.name, func() { o.rotate(groups, kill.cause) }},
 	)
 	for _, i := range rand.New(rand.NewPCG(seed, 1)).Perm(len(faults)) {
@@ -76,15 +98,6 @@ func survive(t *testing.T, seed uint64, count int) {
 // keepPace is a statement that delays a transaction. The further the slowest job is behind, the longer the delay, so the backlog stays short.
 const keepPace = `SELECT pg_sleep(least(1, (clock.tick - slowest.tick) / 300.0))
 	FROM clock, (SELECT max(tick) AS tick FROM observed GROUP BY job ORDER BY 1 LIMIT 1) slowest;`
-
-// smallQuery returns a query of which five fit into one job. The largest ones need over a hundred states each; sqlcheck has those.
-func smallQuery(g *sqlcheck.Generator) string {
-	for {
-		if query := g.Query(); strings.Count(query, "SELECT") <= 5 {
-			return query
-		}
-	}
-}
 
 // rotate rebuilds each job, so that every view gets the query, the columns and the key of its neighbour.
 func (o *oracle) rotate(groups [][]int, meanwhile func()) {

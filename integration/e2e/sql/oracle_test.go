@@ -18,14 +18,25 @@ type oracle struct {
 }
 
 func newOracle(t *testing.T, schema string, queries []string) *oracle {
-	o := &oracle{newRig(t), queries}
-	statements := []string{"RESET TimeZone", oracleSchema, schema}
+	o := oracleOn(newRig(t), schema)
+	o.ask(queries)
+	return o
+}
+
+func oracleOn(r *rig, schema string) *oracle {
+	r.db.Query(r.t, "RESET TimeZone;\n"+oracleSchema+schema)
+	return &oracle{rig: r}
+}
+
+// ask sets the queries, and stores their first answers.
+func (o *oracle) ask(queries []string) {
+	o.queries = queries
+	statements := []string{"RESET TimeZone"}
 	for i, query := range queries {
 		statements = append(statements, fmt.Sprintf("CREATE VIEW queries.q%d AS %s", i, query))
 	}
-	o.db.Query(t, strings.Join(statements, ";\n"))
+	o.db.Query(o.t, strings.Join(statements, ";\n"))
 	o.commit("SELECT")
-	return o
 }
 
 // stepped returns a transaction that also stores its answers.
@@ -75,7 +86,9 @@ func (o *oracle) finish() {
 	o.t.Helper()
 	o.check("the last transaction")
 	for _, job := range o.jobs {
-		if behind := o.db.Query(o.t, fmt.Sprintf("SELECT c.tick - n.tick FROM clock c, %s.now n", job))[0]; behind != "0" {
+		if job == recomputingJob {
+			o.finishRecomputed()
+		} else if behind := o.db.Query(o.t, fmt.Sprintf("SELECT c.tick - n.tick FROM clock c, %s.now n", job))[0]; behind != "0" {
 			o.t.Errorf("%s has reached the end of the log, but lacks %s transactions", job, behind)
 		}
 	}

@@ -178,7 +178,11 @@ func publisherNode(d *holdfastv1.JobDescription) (node string) {
 }
 
 func (r *rig) killNode(nodeOf func(*holdfastv1.JobDescription) string) {
-	d := r.cluster.WaitJob(r.jobs[0], "a node to kill", func(d *holdfastv1.JobDescription) error {
+	r.killNodeOf(r.jobs[0], nodeOf)
+}
+
+func (r *rig) killNodeOf(job string, nodeOf func(*holdfastv1.JobDescription) string) {
+	d := r.cluster.WaitJob(job, "a node to kill", func(d *holdfastv1.JobDescription) error {
 		if nodeOf(d) == "" {
 			return errors.New("none is assigned")
 		}
@@ -191,7 +195,10 @@ func (r *rig) killNode(nodeOf func(*holdfastv1.JobDescription) string) {
 func (r *rig) rescale(parallelism uint32) {
 	isOld := func(o *holdfastv1.Operator) bool { return o.GetParallelism() != 1 && o.GetParallelism() != parallelism }
 	for _, job := range r.jobs {
-		r.cluster.CommandLine().Must("rescale", job, "-p", fmt.Sprint(parallelism))
+		_, said, code := r.cluster.CommandLine().Run("rescale", job, "-p", fmt.Sprint(parallelism))
+		if code != 0 && !strings.Contains(said, "sets the parallelism of each operator by itself") {
+			r.t.Fatalf("the rescale of %s fails: %s", job, said)
+		}
 		r.cluster.WaitJob(job, "the new parallelism", func(d *holdfastv1.JobDescription) error {
 			if slices.ContainsFunc(d.GetSpec().GetOperators(), isOld) {
 				return errors.New("an operator has the old one")

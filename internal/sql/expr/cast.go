@@ -110,7 +110,7 @@ func (c *call) checkOutput(t *planv1.Type) error {
 	case isFloat(t.Kind) && c.RoundsFloats:
 		return unsupported("converting "+baseName(t)+" to text while extra_float_digits is below 1", "cast it to numeric first")
 	case t.Kind == bytea && c.EscapesBytes:
-		return unsupported("converting bytea to text while bytea_output is escape", "use encode")
+		return unsupported("converting bytea to text while bytea_output is escape", "use encode with hex or base64")
 	case t.Kind == other && !castsAsPrinted(t):
 		return unsupported("converting "+t.Name+" to text", passedOnHint)
 	}

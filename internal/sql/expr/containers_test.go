@@ -108,7 +108,8 @@ func (d *database) checkPowers(t *testing.T) {
 	for range *expressions / 5 {
 		x, y := quote(d.sample(float8))+"::float8", quote(d.sample(pick(d.generator, []planv1.Kind{integer, float8})))+"::float8"
 		queries = append(queries, "SELECT "+pick(d.generator, []string{
-			"ln(" + x + ")", "log(" + x + ")", "exp(" + x + ")", x + " ^ " + y, "power(1.0001::float8, " + x + ")", "log10(10 ^ " + y + ")",
+			"ln(" + x + ")", "log(" + x + ")", "exp(" + x + ")", x + " ^ " + y, "power(1.0001::float8, " + x + ")",
+			"log10(10 ^ round(" + y + "))", // near 1, the logarithm would magnify the last digit of the power
 		}))
 	}
 	for i, want := range d.ask(t, queries...) {

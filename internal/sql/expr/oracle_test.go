@@ -19,12 +19,13 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
 var (
-	seed        = flag.Uint64("seed", 1, "the seed of the generated values and expressions")
+	seed        = flag.Uint64("seed", testseed.OfCommit(), "the seed of the generated values and expressions")
 	expressions = flag.Int("expressions", 5000, "the number of expressions for each database")
 )
 
@@ -38,6 +39,8 @@ func eachDatabase(t *testing.T, test func(*testing.T, *database)) {
 	if server.Version(t) < 14 {
 		t.Skip("expressions follow PostgreSQL 14 and newer; older servers differ in infinities, intervals and column names")
 	}
+	server.ProvideEnglish()
+	t.Logf("to repeat this run, pass -seed=%d", *seed)
 	for i, s := range []*planv1.Session{
 		settings("c", "C", "Europe/Berlin", "DMY"),
 		settings("c", "C.UTF-8", "UTC", "MDY"),

@@ -33,10 +33,20 @@ CREATE FUNCTION observe(observer text, job text) RETURNS void LANGUAGE plpgsql A
         USING observer, job;
 END $$;
 
+-- The views of the job `recomputed` change on their own. Each must have the answer of some tick that is not older than its position.
+CREATE SCHEMA recomputed;
+CREATE TABLE observed_recomputed (n bigserial, lsn pg_lsn, query text, answer text);
+CREATE VIEW recomputed_answers AS
+    SELECT relname::text COLLATE "default" AS query, answer(oid) FROM pg_class WHERE relnamespace = 'recomputed'::regnamespace AND relkind = 'r';
+
 -- A reader could miss a state, so each commit also observes itself.
 CREATE TABLE holdfast_positions (job text, source text, lsn pg_lsn, committed_at timestamptz NOT NULL, PRIMARY KEY (job, source));
 CREATE FUNCTION observe_commit() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
-    PERFORM observe('commit', NEW.job);
+    IF NEW.job = 'recomputed' THEN
+        INSERT INTO observed_recomputed (lsn, query, answer) SELECT NEW.lsn, * FROM recomputed_answers;
+    ELSE
+        PERFORM observe('commit', NEW.job);
+    END IF;
     RETURN NULL;
 END $$;
 CREATE TRIGGER observe AFTER INSERT OR UPDATE ON holdfast_positions FOR EACH ROW EXECUTE FUNCTION observe_commit();
@@ -45,6 +55,10 @@ CREATE VIEW faults AS
     SELECT n, format(E'a %s of %s at tick %s differs from PostgreSQL:\n got %s\nwant %s\n%s', observer, job, tick, o.answer, e.answer,
         pg_get_viewdef(to_regclass('queries.' || query))) AS fault
     FROM observed o LEFT JOIN expected e USING (tick, query) WHERE (o.answer = e.answer) IS NOT TRUE
+UNION ALL
+    SELECT n, format(E'the recomputed view %s has no answer of PostgreSQL since its position %s:\n got %s', query, lsn, answer)
+    FROM observed_recomputed o, LATERAL (SELECT coalesce(max(tick), 0) - 1 AS oldest FROM ticks WHERE began <= lsn) t
+    WHERE NOT EXISTS (SELECT FROM expected e WHERE tick >= oldest AND e.query = o.query AND e.answer = o.answer)
 UNION ALL
     SELECT n, format('a %s of %s has tick %s, which does not fit its position %s', observer, job, o.tick, lsn)
     FROM observed o JOIN ticks own USING (tick) LEFT JOIN ticks later ON later.tick = o.tick + 2

@@ -33,6 +33,7 @@ type Server struct {
 	t        testing.TB
 	dir      string
 	settings []string
+	env      []string
 	process  *child.Process
 }
 
@@ -200,7 +201,7 @@ func (s *Server) run(program string, args ...string) *child.Process {
 	log, err := os.OpenFile(filepath.Join(s.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	require.NoError(s.t, err)
 	defer log.Close()
-	c := child.Command{Path: s.Program(program), Args: args, Dir: s.dir, Stdout: log, Stderr: log}
+	c := child.Command{Path: s.Program(program), Args: args, Env: s.env, Dir: s.dir, Stdout: log, Stderr: log}
 	if id := fmt.Sprint(nobody); os.Geteuid() == 0 {
 		setpriv, err := exec.LookPath("setpriv")
 		require.NoError(s.t, err)
