@@ -1,0 +1,85 @@
+package pgdeclare
+
+import (
+	"fmt"
+
+	"github.com/holdfast-io/holdfast/internal/require"
+)
+
+// onlyAlice is code that fails unless alice runs it.
+const onlyAlice = `CREATE FUNCTION mine(n int) RETURNS int IMMUTABLE LANGUAGE plpgsql AS $$
+	BEGIN ASSERT current_user = 'alice', 'it ran as ' || current_user; RETURN n; END $$;
+	CREATE DOMAIN checked AS int CHECK (public.mine(VALUE) > 0);`
+
+// D6
+func callers(r *rig) {
+	alice, bob := r.as("alice"), r.as("bob")
+	alice.must(onlyAlice + `CREATE MATERIALIZED VIEW m AS SELECT mine(id)::checked AS n, '{1}'::checked[] AS list FROM orders;
+		CREATE INDEX ON m ((n + mine(1))); CREATE VIEW plain AS SELECT n, '{2}'::checked[] FROM m`)
+	r.admin.expect(`SELECT holdfast.adopt_view('m'); SELECT holdfast.refresh_view('m');
+		SELECT holdfast.create_view('m', 'SELECT mine(1)::checked AS n, 2::checked AS other', replace => true); SELECT current_user`, "postgres")
+	require.NoError(r.t, r.write(r.view("m"), "-1|2", "+3|4"))
+	for _, call := range []string{"refresh_view('m')", "drop_view('m')", "restore_view('m')", "create_view('m', 'SELECT 1', replace => true)"} {
+		bob.refuses("SELECT holdfast."+call, "must be owner")
+	}
+	bob.refuses("SELECT holdfast.run_as('alice', 'SELECT 1', '{}')", "42501")
+	bob.refuses(createProxy("alice", "() RETURNS void", "BEGIN END"), "42501")
+	r.admin.must("SELECT holdfast.restore_view('m')")
+
+	alice.must(`SELECT holdfast.create_view('secrets', 'SELECT rolname FROM pg_authid', false);
+		SELECT holdfast.create_view('escape', $$SELECT set_config('role', 'none', true)$$, false)`)
+	r.admin.refuses("SELECT holdfast.refresh_view('secrets')", "permission denied")
+	r.admin.refuses("SELECT holdfast.refresh_view('escape')", `cannot set parameter "role"`)
+	bob.must(createRevenue)
+	r.expectIn("a stranger's view", r.view("revenue").Problem, "GRANT bob TO app")
+	r.must("REVOKE TEMPORARY ON DATABASE callers FROM PUBLIC")
+	r.expectIn("no temporary objects", r.view("escape").Problem, "GRANT TEMPORARY")
+}
+
+// D8
+func triggers(r *rig) {
+	const define = "CREATE OR REPLACE FUNCTION act() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN PERFORM mine(1); %s; RETURN NULL; END$$;"
+	alice := r.as("alice")
+	alice.must(onlyAlice + createRevenue + fmt.Sprintf(define, "NULL") + `CREATE TRIGGER act AFTER INSERT ON revenue EXECUTE FUNCTION act();
+		CREATE TABLE log (n int); CREATE FUNCTION late() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM public.mine(1); RETURN NULL; END';
+		CREATE CONSTRAINT TRIGGER late AFTER INSERT ON log INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION late()`)
+	v := r.view("revenue")
+	const leftovers = `SELECT current_setting('search_path'), current_setting('work_mem'), (SELECT count(*) FROM pg_cursors),
+		(SELECT count(*) FROM pg_prepared_statements), to_regclass('pg_temp.t'), to_regproc('pg_temp.holdfast_proxy')`
+	clean := r.job.must(leftovers)
+	for code, want := range map[string]string{
+		"SET search_path = public; SET work_mem = '77MB'; SET LOCAL work_mem = DEFAULT": "<nil>",
+		"EXECUTE 'DECLARE c CURSOR WITH HOLD FOR SELECT mine(id) FROM orders'":          "<nil>",
+		"CREATE TEMP TABLE t (); PREPARE p AS SELECT 1":                                 "<nil>",
+		"PREPARE p AS SELECT 1; RAISE 'failed'":                                         "failed",
+		"RESET ROLE":                                                                    `cannot set parameter "role"`,
+		"DELETE FROM holdfast.holdfast_progress":                                        "permission denied",
+		"DELETE FROM revenue":                                                           "cannot change",
+		"INSERT INTO log VALUES (1)":                                                    "deferrable trigger or constraint of public.log",
+		"ALTER FUNCTION pg_temp.holdfast_proxy SECURITY INVOKER":                        "altered the job's session",
+	} {
+		alice.must(fmt.Sprintf(define, code))
+		r.expectIn(code, r.write(v, "+it|1"), want)
+		r.job.expect(leftovers, clean)
+	}
+	alice.must(fmt.Sprintf(define, "SET lock_timeout = 0"))
+	table := r.open(v)[0]
+	r.add(table, "+it|1")
+	require.NoError(r.t, table.Close(r.t.Context()))
+	r.job.expect("SHOW lock_timeout", "123ms")
+}
+
+// D3
+func forgeries(r *rig) {
+	r.must(createRevenue)
+	before, alice := r.view("revenue"), r.as("alice")
+	alice.must(`CREATE VIEW holdfast.a_00000000 AS SELECT 'x' AS country, 0.0 AS cents; SELECT holdfast.link('holdfast.a_00000000', 'revenue', '{}');
+		CREATE VIEW holdfast.b_00000000 AS TABLE orders; SELECT holdfast.link('holdfast.b_00000000', 'orders', '{}');
+		CREATE TABLE own (n int); SELECT holdfast.renew_guard('own'); CREATE VIEW holdfast.c_00000000 AS SELECT 1 AS n;
+		CREATE TRIGGER use_holdfast_drop_view BEFORE INSERT ON holdfast.c_00000000 WHEN ('own'::regclass IS NULL) EXECUTE FUNCTION holdfast.guard('{\000');
+		CREATE FUNCTION holdfast.list(int = 0) RETURNS json LANGUAGE sql AS 'SELECT NULL::json'`)
+	r.expectIn("the named view", r.view("revenue"), fmt.Sprint(before))
+	r.expectIn("bad options", r.view("own").Problem, "settings are damaged")
+	r.expect("SELECT name FROM holdfast.views ORDER BY 1", "own revenue")
+	r.expectDiverged(View{ID: "a_00000000", Token: before.Token}, "clear")
+}

@@ -1,0 +1,164 @@
+-- Writing the table of a view, as its owner. Users' triggers need the view's search path, so the statements that run under it qualify
+-- each name for which another schema could have a better match.
+
+-- Creates the index by which rows are found, unless the table has it. It hashes the first columns that can be hashed.
+CREATE OR REPLACE FUNCTION holdfast.index_rows(relation regclass) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    c record;
+    hashable text[];
+    hash text;
+    attempt integer := 0;
+    name text;
+BEGIN
+    IF holdfast.row_index(relation) IS NOT NULL THEN
+        RETURN;
+    END IF;
+    FOR c IN SELECT * FROM holdfast.columns(relation) ORDER BY place LOOP
+        BEGIN
+            EXECUTE format('SELECT hash_array_extended(ARRAY[(NULL::%s).%I], 0)', relation, c.name);
+            hashable := hashable || quote_ident(c.name);
+        EXCEPTION WHEN undefined_function OR undefined_object THEN
+            IF c.type ~ '^(json|tsvector|xml)$' THEN
+                hashable := hashable || format('%I::text', c.name);
+            END IF;
+        END;
+    END LOOP;
+    IF hashable IS NULL THEN
+        RETURN;
+    ELSIF current_setting('server_version_num')::int >= 140000 THEN
+        hash := format('hash_record_extended(ROW(%s), 0)', array_to_string(hashable[1:100], ', '));
+    ELSE
+        SELECT string_agg(format('hash_array_extended(ARRAY[%s], %s)', value, seed), ' # ') INTO hash
+        FROM unnest(hashable[1:32]) WITH ORDINALITY h (value, seed);
+    END IF;
+    SELECT nspname, relname INTO c FROM pg_class t JOIN pg_namespace n ON n.oid = relnamespace WHERE t.oid = relation;
+    LOOP
+        name := 'holdfast_rows_' || holdfast.id_for(c.nspname, c.relname, attempt);
+        EXIT WHEN to_regclass(format('%I.%I', c.nspname, name)) IS NULL;
+        attempt := attempt + 1;
+    END LOOP;
+    EXECUTE format('CREATE INDEX %I ON %s ((%s))', name, relation, hash);
+END $$;
+
+CREATE OR REPLACE FUNCTION holdfast.row_index(relation regclass) RETURNS regclass
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    RETURN (SELECT indexrelid FROM pg_index
+        WHERE indrelid = relation AND indisvalid AND (SELECT starts_with(relname, 'holdfast_rows_') FROM pg_class WHERE oid = indexrelid) LIMIT 1);
+END $$;
+
+-- Returns a query for the differences between a table and some rows `r`. They are compared by their bytes, so that 1.0 is not 1.00, and
+-- types need no equality. A row with a `place` must be deleted, and any other inserted.
+CREATE OR REPLACE FUNCTION holdfast.differences(relation regclass, wanted text) RETURNS text
+LANGUAGE sql STABLE SET search_path = pg_catalog, pg_temp AS $$
+    SELECT format($sql$
+        SELECT r, place FROM (
+            SELECT r, place, sign, sum(sign) OVER equal AS lacking, row_number() OVER side - rank() OVER side AS copy
+            FROM (SELECT r, NULL::tid AS place, 1 AS sign FROM (%2$s) wanted UNION ALL SELECT t.*::%1$s, ctid, -1 FROM ONLY %1$s t) sides
+            WINDOW equal AS (ORDER BY r USING OPERATOR(pg_catalog.*<) RANGE CURRENT ROW), side AS (ORDER BY r USING OPERATOR(pg_catalog.*<), sign)
+        ) counted WHERE copy < lacking * sign$sql$, relation, wanted)
+$$;
+
+-- Returns a query for the places of some rows `r`, as many of each as it has `copies`.
+CREATE OR REPLACE FUNCTION holdfast.places(relation regclass, gone text) RETURNS text
+LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    hash text := pg_get_indexdef(holdfast.row_index(relation), 1, false);
+BEGIN
+    IF hash IS NULL THEN
+        RETURN format($sql$
+            SELECT place FROM (
+                SELECT t.ctid AS place, gone.copies, row_number() OVER (PARTITION BY gone.number) AS copy
+                FROM (SELECT *, row_number() OVER () AS number FROM (%2$s) gone) gone JOIN ONLY %1$s t ON t.*::%1$s OPERATOR(pg_catalog.*=) gone.r
+            ) found WHERE copy <= copies$sql$, relation, gone);
+    END IF;
+    RETURN format($sql$
+        SELECT place FROM (%2$s OFFSET 0) gone, LATERAL (
+            SELECT ctid AS place FROM ONLY %1$s t
+            WHERE %3$s = (SELECT %3$s FROM (SELECT (gone.r).*) fields) AND t.*::%1$s OPERATOR(pg_catalog.*=) gone.r LIMIT gone.copies
+        ) found$sql$, relation, gone, regexp_replace(hash, 'hash_(record|array)_extended[(]', E'pg_catalog.\\&', 'g'));
+END $$;
+
+-- Writes the result of a query like that of `differences`, deletes first, and returns the number of deletes. The query may read the
+-- last two arguments as $1 and $2.
+CREATE OR REPLACE FUNCTION holdfast.write(relation regclass, differences text, settings jsonb, texts text[], weights bigint[]) RETURNS bigint
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+DECLARE
+    outer_write text := coalesce(current_setting('holdfast.writing', true), '');
+    comparison text := 'true';
+    statement text;
+    former jsonb;
+    deleted bigint;
+    exact boolean;
+BEGIN
+    IF EXISTS (SELECT FROM pg_trigger WHERE tgrelid = relation AND tgtype & 3 = 3) THEN -- BEFORE, FOR EACH ROW
+        comparison := $sql$(SELECT count(*) FROM deleted) = (SELECT count(*) FROM differences WHERE place IS NOT NULL)
+            AND NOT EXISTS (SELECT r::text FROM differences WHERE place IS NULL EXCEPT ALL SELECT r::text FROM inserted)$sql$;
+    END IF;
+    statement := format($sql$
+        WITH differences AS (%2$s),
+        deleted AS (DELETE FROM ONLY %1$s WHERE ctid = ANY (ARRAY(SELECT place FROM differences WHERE place IS NOT NULL)) RETURNING 1),
+        inserted AS (INSERT INTO %1$s AS t SELECT (r).* FROM differences WHERE place IS NULL AND (SELECT count(*) FROM deleted) >= 0
+            RETURNING t.*::%1$s AS r)
+        SELECT count(*), %3$s FROM deleted$sql$, relation, differences, comparison);
+    PERFORM set_config('holdfast.writing', concat(relation::oid, '/', pg_trigger_depth() + 1), true);
+    former := holdfast.apply(settings);
+    EXECUTE statement INTO deleted, exact USING texts, weights;
+    PERFORM holdfast.apply(former);
+    PERFORM set_config('holdfast.writing', outer_write, true);
+    IF NOT exact THEN
+        RAISE triggered_action_exception USING MESSAGE = format('a trigger on %s changes or skips rows; make it an AFTER trigger', relation);
+    END IF;
+    RETURN deleted;
+END $$;
+
+-- Gives a table exactly the rows `r` of a query.
+CREATE OR REPLACE FUNCTION holdfast.write_whole(relation regclass, wanted text, settings jsonb, texts text[], weights bigint[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+BEGIN
+    IF pg_relation_size(relation) = 0 THEN
+        PERFORM holdfast.write(relation, format('SELECT r, NULL::tid AS place FROM (%s) wanted', wanted), settings, texts, weights);
+    ELSE
+        PERFORM holdfast.write(relation, holdfast.differences(relation, wanted), settings, texts, weights);
+    END IF;
+END $$;
+
+-- Writes one commit of the job. `changes` is a query for rows as `text`, each with a `weight`. HF001 says that the table has diverged.
+CREATE OR REPLACE FUNCTION holdfast.write_changes(target regclass, expected_token text, options text, whole boolean, changes text,
+    texts text[], weights bigint[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off SET IntervalStyle = postgres SET array_nulls = on SET xmloption = content AS $$
+DECLARE
+    name text := target;
+    settings jsonb := jsonb_build_object('search_path', options::jsonb #>> '{settings, search_path}');
+    added text := format('SELECT text::%s AS r, pg_catalog.generate_series(1, weight) FROM (%s) changes WHERE weight > 0', name, changes);
+    gone text := format('SELECT text::%s AS r, -weight AS copies FROM (%s) changes WHERE weight < 0', name, changes);
+    differences text := format('SELECT r, NULL::tid AS place FROM (%s) added', added);
+    missing bigint;
+BEGIN
+    IF name <> target::oid::text THEN
+        EXECUTE format('LOCK ONLY %s IN ROW EXCLUSIVE MODE', name);
+    END IF;
+    IF to_regclass(name) IS DISTINCT FROM target OR NOT EXISTS (SELECT FROM holdfast.guards WHERE relation = target AND token = expected_token) THEN
+        RAISE SQLSTATE 'HF001' USING MESSAGE = 'another session has written or altered it';
+    END IF;
+    IF row_security_active(target) THEN
+        PERFORM holdfast.refuse_damage(target, (holdfast.declaration(target)).problem);
+    END IF;
+    PERFORM holdfast.refuse_damage(target, holdfast.trigger_problem(target::oid, options));
+    EXECUTE format('SELECT coalesce(-sum(weight), 0) FROM (%s) changes WHERE weight < 0', changes) INTO missing USING texts, weights;
+    IF whole THEN
+        PERFORM holdfast.write_whole(target, added, settings, texts, weights);
+    ELSE
+        IF missing > 0 THEN
+            differences := format('%s UNION ALL SELECT NULL, place FROM (%s) places', differences, holdfast.places(target, gone));
+        END IF;
+        -- Statistics may be missing or old, and must not make each delete read the whole table.
+        missing := missing - holdfast.write(target, differences, settings || '{"enable_seqscan": "off", "enable_bitmapscan": "off"}', texts, weights);
+    END IF;
+    IF missing > 0 THEN
+        RAISE SQLSTATE 'HF001' USING MESSAGE = 'it lacks a row that should be deleted';
+    END IF;
+    -- At the commit, an error could not be attributed to this view.
+    PERFORM holdfast.run('SET CONSTRAINTS ALL IMMEDIATE', settings);
+END $$;

@@ -1,0 +1,115 @@
+package pgdeclare
+
+import (
+	"context"
+	"encoding/json"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// settingNames has the settings that a view stores. No other name of a declaration is ever applied to the job's sessions.
+var settingNames = []string{
+	"TimeZone", "DateStyle", "IntervalStyle", "search_path", "default_text_search_config", "lc_monetary", "lc_numeric", "lc_time",
+	"extra_float_digits", "bytea_output", "timezone_abbreviations", "xmlbinary", "xmloption",
+}
+
+// View is a view that a database declares.
+type View struct {
+	// ID consists of lower-case letters, digits and underscores. It survives renames and a new query, but not the loss of the definition.
+	// A view that is created again under its name gets the same ID. The names have no quotes.
+	ID, Schema, Name, Owner string
+	// Definition is the quoted and qualified name of the ordinary view that has the query.
+	Definition string
+	// Version changes with the query, the mode, the settings and the owner. Token changes whenever anybody but the job may have changed the rows.
+	Version, Token string
+	// Mode is auto, incremental or recomputed.
+	Mode string
+	// Settings has the settings on which the result depends, by their names in pg_settings.
+	Settings map[string]string
+	// Inputs has the sorted IDs of the declared views whose tables the query reads, directly or through ordinary views. They form no cycle.
+	Inputs []string
+	// Problem says why the view cannot be maintained, and what to do. If it is set, Definition, Mode and Settings may be meaningless.
+	Problem string
+}
+
+// List returns the declared views, sorted by ID. It locks none of the users' relations, and runs none of their code.
+func List(ctx context.Context, pg *pgconn.PgConn) ([]View, error) {
+	var listed []struct {
+		View
+		Options string
+		// These are the OIDs of the view's table, and of the tables that its query reads.
+		Relation string
+		Reads    []string
+	}
+	if err := get(ctx, pg, &listed, "SELECT views FROM holdfast.listing"); err != nil {
+		return nil, err
+	}
+	ids := map[string]string{}
+	for _, v := range listed {
+		ids[v.Relation] = v.ID
+	}
+	all := make([]View, len(listed))
+	for i, v := range listed {
+		v.Definition = `"holdfast".` + quote(v.ID)
+		if !v.setOptions(v.Options) && v.Problem == "" {
+			v.Problem = "its mode or its settings are damaged; call holdfast.create_view with replace => true"
+		}
+		for _, table := range v.Reads {
+			if id, ok := ids[table]; ok {
+				v.Inputs = append(v.Inputs, id)
+			}
+		}
+		slices.Sort(v.Inputs)
+		all[i] = v.View
+	}
+	breakCycles(all)
+	return all, nil
+}
+
+// setOptions reads the options of a link, and reports whether they are valid.
+func (v *View) setOptions(text string) bool {
+	var options struct {
+		Mode     string
+		Settings map[string]string
+	}
+	if json.Unmarshal([]byte(text), &options) != nil {
+		return false
+	}
+	v.Mode = options.Mode
+	v.Settings = map[string]string{}
+	for _, name := range settingNames {
+		if value, ok := options.Settings[name]; ok {
+			v.Settings[name] = value
+		}
+	}
+	return len(v.Settings) == len(settingNames) && slices.Contains([]string{"auto", "incremental", "recomputed"}, v.Mode)
+}
+
+// breakCycles fails one view of each cycle. Replacing an ordinary view can create one.
+func breakCycles(all []View) {
+	unvisited, onPath := map[string]*View{}, map[string]bool{}
+	for i := range all {
+		unvisited[all[i].ID] = &all[i]
+	}
+	var visit func(id string)
+	visit = func(id string) {
+		v := unvisited[id]
+		if v == nil {
+			return
+		}
+		delete(unvisited, id)
+		onPath[id] = true
+		defer delete(onPath, id)
+		if slices.ContainsFunc(v.Inputs, func(input string) bool { return onPath[input] }) {
+			v.Inputs = nil
+			v.Problem = "its query reads its own table through other views; change one of those views"
+		}
+		for _, input := range v.Inputs {
+			visit(input)
+		}
+	}
+	for _, v := range all {
+		visit(v.ID)
+	}
+}
