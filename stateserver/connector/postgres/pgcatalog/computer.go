@@ -20,7 +20,7 @@ import (
 const constantTimeout = 5 * time.Second
 
 func (d *Database) session() *pgcompute.Session {
-	return &pgcompute.Session{Conn: d.pg, Timeout: constantTimeout}
+	return &pgcompute.Session{Conn: d.pg, Timeout: constantTimeout, Owner: d.view.owner, SearchPath: d.view.searchPath}
 }
 
 // Compute implements [catalog.Computer].
@@ -28,33 +28,37 @@ func (d *Database) Compute(ctx context.Context, b *catalog.Batch) error {
 	return d.session().Compute(ctx, b)
 }
 
-// Objects implements [catalog.Computer].
+// Objects implements [catalog.Computer]. For a declared view it writes the view's search path into a name without a schema.
 func (d *Database) Objects(ctx context.Context, name *planv1.Definition) ([]catalog.Object, string, error) {
+	if name.Schema == "" && d.view.schemas != "" {
+		name.Schema = catalog.AnySchema + d.view.schemas
+	}
 	objects, digest, err := d.session().Objects(ctx, name)
 	return objects, digest, d.explain(err)
 }
 
 // TypeOf implements [catalog.Computer].
 func (d *Database) TypeOf(ctx context.Context, call *planv1.DelegatedCall) (*planv1.Type, error) {
-	described, err := d.pg.Prepare(ctx, "", pgcompute.Statement(call), nil)
+	fields, err := d.session().Describe(ctx, call)
 	if server, ok := errors.AsType[*pgconn.PgError](err); ok && (server.Position > 0 || postgres.CausedByData(server)) {
 		return nil, value.Errorf(server.Code, "%s", server.Message)
 	}
-	if err != nil || len(described.Fields) != 1 {
+	if err != nil || len(fields) != 1 {
 		return nil, d.explain(err)
 	}
-	t, err := postgres.ResultType(ctx, d.pg, described.Fields[0])
+	t, err := postgres.ResultType(ctx, d.pg, fields[0])
 	return t, d.explain(err)
 }
 
 const collationQuery = `SELECT collname AS name, collprovider AS provider, NOT collisdeterministic AS nondeterministic,
 		coalesce(locale, collcollate) AS collate, coalesce(locale, collctype) AS ctype
-	FROM pg_collation c, coalesce(to_json(c) ->> 'colllocale', to_json(c) ->> 'colliculocale') locale
-	WHERE collname = $1 AND pg_collation_is_visible(c.oid)`
+	FROM pg_collation c, coalesce(to_json(c) ->> 'colllocale', to_json(c) ->> 'colliculocale') locale,
+		array_position(nullif($2, '')::name[], (SELECT nspname FROM pg_namespace WHERE oid = collnamespace)) place
+	WHERE collname = $1 AND (pg_collation_is_visible(c.oid) OR place > 1) ORDER BY place`
 
 // Collation implements [catalog.Computer].
 func (d *Database) Collation(ctx context.Context, name string) (c *planv1.Collation, _ error) {
-	err := d.get(ctx, &c, collationQuery, name)
+	err := d.get(ctx, &c, collationQuery, name, d.view.schemas)
 	return c, d.explain(err)
 }
 

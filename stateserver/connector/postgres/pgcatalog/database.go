@@ -28,6 +28,11 @@ type Database struct {
 	place     string
 	info      catalog.Info
 	inspector *pgsource.Inspector
+	// `borrowed` is set if the caller keeps the connection.
+	borrowed    bool
+	lockTimeout string
+	// `view` is zero except in the copy that ForView passes on.
+	view declaredView
 }
 
 // infoQuery reads newer columns through JSON. Copies of a server share its system identifier, so the identity has the time of its start instead.
@@ -44,11 +49,7 @@ FROM pg_database d, coalesce(to_json(d) ->> 'datlocale', to_json(d) ->> 'daticul
 
 // Open connects with the properties of the connector `postgres`. The session has the settings of the database and the user, as in psql.
 func Open(ctx context.Context, properties map[string]string, env *connector.Env) (*Database, error) {
-	var login postgres.Login
-	if err := settings.Pick(properties, &login); err != nil {
-		return nil, err
-	}
-	address, err := login.Parse()
+	address, err := addressOf(properties)
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +58,7 @@ func Open(ctx context.Context, properties map[string]string, env *connector.Env)
 		return nil, err
 	}
 	config.ValidateConnect = nil // the user may be read-only
-	d := &Database{place: address.Place()}
+	d := &Database{place: address.Place(), lockTimeout: "10s"}
 	if d.pg, err = pgconn.ConnectConfig(ctx, config); err != nil {
 		return nil, d.explain(err)
 	}
@@ -69,6 +70,14 @@ func Open(ctx context.Context, properties map[string]string, env *connector.Env)
 		return nil, err
 	}
 	return d, nil
+}
+
+func addressOf(properties map[string]string) (postgres.Database, error) {
+	var login postgres.Login
+	if err := settings.Pick(properties, &login); err != nil {
+		return postgres.Database{}, err
+	}
+	return login.Parse()
 }
 
 const zonesQuery = `SELECT json_object_agg(lower(abbrev), extract(epoch FROM utc_offset)::int) AS offsets FROM pg_timezone_abbrevs
@@ -83,8 +92,11 @@ func (d *Database) readInfo(ctx context.Context) error {
 	return err
 }
 
-// Close ends the connection.
+// Close ends the connection, if [Open] has made it.
 func (d *Database) Close() {
+	if d.borrowed {
+		return
+	}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	_ = d.pg.Close(ctx) // the socket is closed in any case
@@ -118,6 +130,9 @@ func (d *Database) Table(ctx context.Context, schema, name string) (*catalog.Tab
 	if err == nil {
 		err = d.inspector.Describe(ctx, t)
 	}
+	if err == nil {
+		err = d.checkAccess(ctx, t)
+	}
 	if err == nil && !found.IsView {
 		t.Job, err = postgres.JobOf(ctx, d.pg, t.Schema, t.Name)
 	}
@@ -134,7 +149,7 @@ func (d *Database) Table(ctx context.Context, schema, name string) (*catalog.Tab
 
 // begin starts a transaction in which the server prints constants as it does for the source, so that each has one meaning.
 func (d *Database) begin(ctx context.Context) error {
-	return d.pg.Exec(ctx, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL jit = off; SET LOCAL lock_timeout = '10s';
+	return d.pg.Exec(ctx, `BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL jit = off; SET LOCAL lock_timeout = '`+d.lockTimeout+`';
 		SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL TimeZone = UTC; SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3;
 		SET LOCAL bytea_output = hex; SET LOCAL standard_conforming_strings = on`).Close()
 }
@@ -196,6 +211,7 @@ func (d *Database) explain(err error) error {
 	}
 	cause, _ := postgres.CauseOf(err)
 	if server, ok := errors.AsType[*pgconn.PgError](err); ok && d.pg != nil {
+		d.view.locked = d.view.locked || server.Code == lockNotAvailable
 		cause = server.Message
 		if server.Detail != "" {
 			cause += ": " + server.Detail

@@ -11,7 +11,7 @@ import (
 
 // DescribeView implements [catalog.Describer].
 func (d *Database) DescribeView(ctx context.Context, q catalog.Query) (*catalog.Description, error) {
-	described, err := pgrecompute.Describe(ctx, d.pg, q, d.InspectFunction)
+	described, err := pgrecompute.Describe(ctx, d.pg, pgrecompute.Query{Query: q, Owner: d.view.owner}, d.lockTimeout, d.InspectFunction)
 	if errors.As(err, new(*refusal.Error)) {
 		return nil, err
 	}

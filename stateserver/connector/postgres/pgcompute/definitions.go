@@ -21,8 +21,10 @@ const needsInspection = `(provolatile <> 'i' OR ` + extensionOf + ` IS NULL)`
 const CallOf = `format('%s.%I(%s)', p.pronamespace::regnamespace, p.proname, rtrim(repeat('NULL,', p.pronargs), ','))`
 
 // eachName has a row for each planv1.Definition in $1, with the OIDs of the schemas in which its name is looked up.
+// The search path of a declared view is an asterisk and an array, so that no session needs that path to check a name.
 const eachName = `(SELECT kind, name::name, place, ARRAY(SELECT oid FROM pg_namespace
-		WHERE schema IN ('*', nspname::text) OR schema IS NULL AND nspname = ANY (current_schemas(true))) AS schemas
+		WHERE schema IN ('*', nspname::text) OR schema IS NULL AND nspname = ANY (current_schemas(true))
+			OR nspname = ANY (substring(schema, '^[*]([{].*[}])$')::name[])) AS schemas
 	FROM ROWS FROM (json_to_recordset($1) AS (kind int, schema text, name text)) WITH ORDINALITY n (kind, schema, name, place) OFFSET 0) names`
 
 // objectsOfName lists the objects of one row of eachName, whose kinds are the numbers of planv1.UseKind. `calls` has the functions to which an
@@ -55,7 +57,7 @@ const digestsQuery = `SELECT json_agg((SELECT ` + digestOfObjects + ` FROM ` + o
 const objectsQuery = `SELECT json_build_object('digest', ` + digestOfObjects + `, 'objects', json_agg(json_build_object(
 	'description', pg_describe_object(class, id, 0), 'least', pronargs - pronargdefaults, 'most', CASE provariadic WHEN 0 THEN pronargs ELSE 100 END,
 	'language', lanname, 'volatility', provolatile, 'extension', ` + extensionOf + `, 'builtin', id < 16384, 'aggregate', prokind = 'a',
-	'returnsrows', proretset, 'denied', NOT has_function_privilege(p.oid, 'EXECUTE'),
+	'returnsrows', proretset, 'denied', NOT has_function_privilege(coalesce(nullif($2::text, ''), current_user)::name, p.oid, 'EXECUTE'),
 	'takesdomain', EXISTS (SELECT FROM pg_type WHERE oid = ANY (proargtypes) AND typtype = 'd'),
 	'source', CASE WHEN id < 16384 THEN '' WHEN lanname IN ('sql', 'plpgsql') THEN pg_get_functiondef(id)
 		WHEN p.oid IS NULL OR prokind = 'a' THEN 'SELECT ' || array_to_string(ARRAY(SELECT ` + CallOf + ` FROM pg_proc p WHERE oid = ANY (calls)
@@ -69,13 +71,11 @@ const objectsQuery = `SELECT json_build_object('digest', ` + digestOfObjects + `
 
 // lookUp decodes the result of a query about some names, in the given search path or else in the session's.
 // The server expects a hundred names, and would read whole catalogs for them.
-func (s *Session) lookUp(ctx context.Context, to any, path, sql string, names ...*planv1.Definition) error {
+func (s *Session) lookUp(ctx context.Context, to any, path, sql string, names []*planv1.Definition, further ...[]byte) error {
 	encoded, _ := json.Marshal(names) // they have only strings and numbers
 	given := map[string]string{"enable_hashjoin": "off", "enable_mergejoin": "off", "statement_timeout": fmt.Sprint(grace.Milliseconds())}
-	if path != "" {
-		given["search_path"] = path
-	}
-	return s.run(ctx, given, sql, [][]byte{encoded}, func(text []byte) error { return json.Unmarshal(text, to) })
+	q := query{sql: sql, parameters: append([][]byte{encoded}, further...), settings: given, path: path}
+	return s.run(ctx, q, func(text []byte) error { return json.Unmarshal(text, to) })
 }
 
 // Objects is like [catalog.Computer.Objects].
@@ -84,7 +84,7 @@ func (s *Session) Objects(ctx context.Context, name *planv1.Definition) (_ []cat
 		Digest  string
 		Objects []catalog.Object
 	}
-	err := s.lookUp(ctx, &found, "", objectsQuery, name)
+	err := s.lookUp(ctx, &found, "", objectsQuery, []*planv1.Definition{name}, []byte(s.Owner))
 	return found.Objects, found.Digest, err
 }
 
@@ -98,7 +98,7 @@ func (s *Session) changed(ctx context.Context, path string, all []*planv1.Defini
 		return "", nil
 	}
 	var digests []string
-	err := s.lookUp(ctx, &digests, path, digestsQuery, all...)
+	err := s.lookUp(ctx, &digests, path, digestsQuery, all)
 	for i, digest := range digests {
 		if d := all[i]; digest != d.Digest {
 			kind := strings.ToLower(strings.TrimPrefix(d.Kind.String(), "USE_KIND_"))

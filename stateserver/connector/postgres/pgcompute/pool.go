@@ -26,17 +26,28 @@ type Pool struct {
 	// `busy` has an element for each session in use.
 	busy chan struct{}
 	idle chan *Session
+	// `declared` has an element while a declared view is computed. Those views take turns, so that they need one connection.
+	declared chan struct{}
 }
 
 // NewPool returns a pool that closes its connections when ctx ends. The caller must have authorized the plan's database and secrets.
 func NewPool(ctx context.Context, env *connector.Env, timeout time.Duration) *Pool {
 	p := &Pool{env: env, timeout: timeout, busy: make(chan struct{}, maxSessions), idle: make(chan *Session, maxSessions)}
+	p.declared = make(chan struct{}, 1)
 	context.AfterFunc(ctx, p.close)
 	return p
 }
 
 // Compute is like [Session.Compute]. Its context must end no later than the pool's.
 func (p *Pool) Compute(ctx context.Context, b *catalog.Batch) (err error) {
+	if b.Operator.GetDeclaration() != nil {
+		select {
+		case p.declared <- struct{}{}:
+			defer func() { <-p.declared }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	select {
 	case p.busy <- struct{}{}:
 		defer func() { <-p.busy }()

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // Session runs each query in a read-only transaction of its own, and rolls that back. It is not safe for concurrent use.
@@ -25,6 +26,8 @@ type Session struct {
 	Conn *pgconn.PgConn
 	// Timeout limits one statement.
 	Timeout time.Duration
+	// Owner and SearchPath are set while a declared view is planned. Later, its batches name them.
+	Owner, SearchPath string
 	// `most` has the number of rows in a statement for each call that has had a timeout.
 	most map[string]int
 }
@@ -40,18 +43,39 @@ const (
 		WHERE pg_catalog.current_setting(key) <> value`
 )
 
-// `run` passes the only column of each row to `take`, which must not keep it. The parameters are binary.
-func (s *Session) run(ctx context.Context, given map[string]string, sql string, parameters [][]byte, take func([]byte) error) error {
+// query is a statement with binary parameters.
+type query struct {
+	sql        string
+	parameters [][]byte
+	settings   map[string]string
+	// `path` replaces the search path of the settings, unless it is empty.
+	path string
+	// `proxy` is the function that the statement calls, or nil.
+	proxy *pgdeclare.Proxy
+}
+
+// `run` passes the only column of each row to `take`, which must not keep it.
+func (s *Session) run(ctx context.Context, q query, take func([]byte) error) error {
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout+grace)
 	defer cancel()
 	all := map[string]string{"jit": "off", "statement_timeout": fmt.Sprint(s.Timeout.Milliseconds()), "client_min_messages": "error"}
-	maps.Copy(all, given)
+	maps.Copy(all, q.settings)
+	if q.path != "" {
+		all["search_path"] = q.path
+	}
 	encoded, _ := json.Marshal(all) // they are strings
 	var steps pgconn.Batch
-	steps.ExecParams("BEGIN READ ONLY", nil, nil, nil, nil)
+	if q.proxy == nil {
+		steps.ExecParams("BEGIN READ ONLY", nil, nil, nil, nil)
+	} else {
+		steps.ExecParams("BEGIN READ WRITE", nil, nil, nil, nil)
+		steps.ExecParams(q.proxy.Create(), nil, nil, nil, nil)
+	}
 	steps.ExecParams(applySettings, [][]byte{encoded}, nil, nil, nil)
-	steps.ExecParams(sql, parameters, nil, []int16{pgtype.BinaryFormatCode}, nil)
-	steps.ExecParams("ROLLBACK", nil, nil, nil, nil)
+	steps.ExecParams(q.sql, q.parameters, nil, []int16{pgtype.BinaryFormatCode}, nil)
+	if q.proxy == nil {
+		steps.ExecParams("ROLLBACK", nil, nil, nil, nil)
+	}
 	var refused error
 	results := s.Conn.ExecBatch(ctx, &steps)
 	for results.NextResult() {
@@ -64,8 +88,11 @@ func (s *Session) run(ctx context.Context, given map[string]string, sql string, 
 		_, _ = r.Close() // closing all results returns the same error
 	}
 	err := results.Close()
-	if err != nil && s.Conn.Exec(ctx, "ROLLBACK").Close() != nil {
-		_ = s.Conn.Close(ctx) // the socket is closed in any case
+	if q.proxy != nil {
+		locate(err, q.proxy.Query)
+	}
+	if err != nil || q.proxy != nil {
+		s.rollBack(ctx, q.proxy != nil)
 	}
 	if err != nil && refused == nil {
 		return unanswered{err}
@@ -102,7 +129,11 @@ func (s *Session) Compute(ctx context.Context, b *catalog.Batch) (err error) {
 	}
 	// The source looks for new objects. A replaced one must not get its results into the state meanwhile.
 	existing := slices.DeleteFunc(slices.Clone(b.Operator.Definitions), func(d *planv1.Definition) bool { return d.Digest == "" })
-	change, checkErr := s.changed(ctx, b.Operator.Settings["search_path"], existing)
+	path := b.Operator.Settings["search_path"]
+	if s.ownerOf(b) != "" { // its definitions name their schemas
+		path = pgdeclare.SafePath
+	}
+	change, checkErr := s.changed(ctx, path, existing)
 	if change != "" {
 		return errors.New(change)
 	}
@@ -125,7 +156,7 @@ func (s *Session) adapt(sql string, rows int, took time.Duration, err error) {
 // bisect answers the next rows of a batch. It halves them until it has found those that fail.
 func (s *Session) bisect(ctx context.Context, b *catalog.Batch, rows [][][]byte) error {
 	var answers []catalog.Answer
-	err := s.run(ctx, b.Operator.Settings, Statement(b.Call), parametersOf(rows), func(text []byte) error {
+	err := s.run(ctx, s.queryOf(b, rows), func(text []byte) error {
 		answer := catalog.Answer{Err: value.ErrTooLarge}
 		if len(text) <= value.MaxSize {
 			answer = catalog.Answer{Text: bytes.Clone(text)}

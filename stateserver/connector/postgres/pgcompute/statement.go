@@ -16,11 +16,15 @@ import (
 
 // Statement returns the query of a call. Its parameters are the number of rows, and then an array of texts for each argument.
 func Statement(call *planv1.DelegatedCall) string {
-	lists, names, typed := []string{"pg_catalog.generate_series(1, $1::integer)"}, []string{"n"}, []string{"place"}
+	return statement(call, func(number int) string { return fmt.Sprint("$", number) })
+}
+
+func statement(call *planv1.DelegatedCall, parameter func(number int) string) string {
+	lists, names, typed := []string{"pg_catalog.generate_series(1, " + parameter(1) + "::integer)"}, []string{"n"}, []string{"place"}
 	var members []string
 	for i, t := range call.Parameters {
 		name := catalog.Parameter(i)
-		lists = append(lists, fmt.Sprintf("pg_catalog.unnest($%d::varchar[])", i+2))
+		lists = append(lists, fmt.Sprintf("pg_catalog.unnest(%s::varchar[])", parameter(i+2)))
 		members = append(members, fmt.Sprintf("pg_catalog.unnest(batch.%s::varchar[])", name))
 		names = append(names, name)
 		cast := name + "::" + value.TypeName(t)

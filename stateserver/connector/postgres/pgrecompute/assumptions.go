@@ -66,7 +66,7 @@ func (w *worker) checkAssumptions(ctx context.Context, r *result) error {
 		if err != nil || found[0] == r.fingerprint && time.Since(r.analyzedAt) < longestPause {
 			return err
 		}
-		a, err := analyze(ctx, w.pg, r.query, lockTimeout)
+		a, err := analyze(ctx, w.pg, r.ownedQuery(), lockTimeout)
 		if refused, ok := errors.AsType[*refusal.Error](err); ok {
 			return outdated{"is refused by the database: " + refused.Message, r.relation.Name}
 		}

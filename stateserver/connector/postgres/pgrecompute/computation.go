@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 const (
@@ -33,7 +34,7 @@ const preamble = `SELECT concat(pg_current_wal_flush_lsn(), ' ',
 
 // rewrittenQuery finds a locked table that got a new file after the snapshot, to which it then looks empty.
 const rewrittenQuery = `SELECT 1 FROM pg_locks JOIN pg_class c ON c.oid = relation
-	WHERE pid = pg_backend_pid() AND relkind IN ('r', 'm') AND relfilenode NOT IN (0, pg_relation_filenode(c.oid))`
+	WHERE pid = pg_backend_pid() AND relkind IN ('r', 'm') AND relfilenode NOT IN (0, pg_catalog.pg_relation_filenode(c.oid))`
 
 const blockedQuery = "SELECT 1 FROM pg_locks WHERE CASE WHEN NOT granted AND locktype = 'relation' THEN $1::int = ANY (pg_blocking_pids(pid)) END"
 
@@ -100,18 +101,30 @@ func (c *computation) materialize(ctx context.Context) error {
 }
 
 func (c *computation) declare(ctx context.Context) error {
-	q := c.result.query
+	q := c.result.ownedQuery()
 	if err := begin(ctx, c.pg, q); err != nil {
 		return err
 	}
-	if err := each(ctx, c.pg, readOnly, "DECLARE holdfast NO SCROLL CURSOR WITH HOLD FOR "+q.Text); err != nil {
+	const view = "pg_temp.holdfast_result"
+	// A proxy needs the type of the rows, and temporary names must not be looked up in a declared search path.
+	if pgdeclare.NeedsProxy(c.pg, q.Owner) || q.Owner != "" && len(q.Setup) > 0 {
+		if err := each(ctx, c.pg, "CREATE VIEW "+view+" AS "+q.Text); err != nil {
+			return err
+		}
+		q.Text = "TABLE " + view
+	}
+	text, err := q.enter(ctx, c.pg, pgdeclare.Proxy{Query: q.Text, Returns: view, Conflict: rewrittenQuery})
+	if err != nil {
+		return err
+	}
+	if err := each(ctx, c.pg, "DECLARE holdfast NO SCROLL CURSOR WITH HOLD FOR "+text); err != nil {
 		return err
 	}
 	if found, err := ask(ctx, c.pg, rewrittenQuery); err != nil || found != "" {
 		return cmp.Or(err, errYielded)
 	}
 	// Temporary views would keep their tables from being altered, and a function may have changed the text forms.
-	return c.pg.Exec(ctx, "COMMIT; DISCARD TEMP; RESET ALL; SET LOCAL synchronous_commit = off; SET application_name = '"+busyName+"'").Close()
+	return q.leave(ctx, c.pg, "COMMIT; DISCARD TEMP; RESET ALL; SET LOCAL synchronous_commit = off; SET application_name = '"+busyName+"'")
 }
 
 // giveWay returns errYielded once a statement waits for a lock of the query, because all later writes would wait for that statement.

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // analysis is the result of analysisQuery.
@@ -62,8 +63,8 @@ SELECT json_build_object(
 type Inspector func(ctx context.Context, oid uint32) (catalog.Verdict, error)
 
 // Describe is like [catalog.Describer.DescribeView]. It creates a view in a transaction that it rolls back.
-func Describe(ctx context.Context, pg *pgconn.PgConn, q catalog.Query, inspect Inspector) (*catalog.Description, error) {
-	a, err := analyze(ctx, pg, q, "10s")
+func Describe(ctx context.Context, pg *pgconn.PgConn, q Query, lockTimeout string, inspect Inspector) (*catalog.Description, error) {
+	a, err := analyze(ctx, pg, q, lockTimeout)
 	if err != nil {
 		return nil, err
 	}
@@ -82,8 +83,12 @@ func Describe(ctx context.Context, pg *pgconn.PgConn, q catalog.Query, inspect I
 	return &a.Description, nil
 }
 
-func analyze(ctx context.Context, pg *pgconn.PgConn, q catalog.Query, lockTimeout string) (*analysis, error) {
-	defer func() { _ = each(ctx, pg, "ROLLBACK") }() // the next statement finds a broken connection
+func analyze(ctx context.Context, pg *pgconn.PgConn, q Query, lockTimeout string) (*analysis, error) {
+	defer func() {
+		ctx, cancel := context.WithTimeout(ctx, askLimit)
+		defer cancel()
+		_ = q.leave(ctx, pg, "ROLLBACK") // the next statement finds a broken connection
+	}()
 	err := begin(ctx, pg, q)
 	if err == nil {
 		_, err = ask(ctx, pg, "SELECT set_config('lock_timeout', $1, true), set_config('jit', 'off', true)", lockTimeout)
@@ -109,15 +114,18 @@ func analyze(ctx context.Context, pg *pgconn.PgConn, q catalog.Query, lockTimeou
 	for _, c := range a.Columns {
 		c.Type.Kind = planv1.Kind_KIND_OTHER
 	}
-	a.findHidden(q)
+	a.findHidden(q.Query)
 	return a, nil
 }
 
 // createView has the server check a query and the user's privileges. It returns the OID of a view with that query.
-func createView(ctx context.Context, pg *pgconn.PgConn, q catalog.Query) (string, error) {
+func createView(ctx context.Context, pg *pgconn.PgConn, q Query) (string, error) {
 	schema, err := ask(ctx, pg, "SELECT 'pg_temp' WHERE has_database_privilege(current_database(), 'TEMPORARY')")
 	if err != nil {
 		return "", err
+	}
+	if schema == "" && q.Owner != "" {
+		schema = "holdfast"
 	}
 	name := postgres.QualifiedName(schema, "holdfast_"+rand.Text())
 	var columns []string
@@ -128,8 +136,15 @@ func createView(ctx context.Context, pg *pgconn.PgConn, q catalog.Query) (string
 	if len(columns) > 0 {
 		head = fmt.Sprintf("CREATE VIEW %s (%s) AS ", name, strings.Join(columns, ", "))
 	}
-	if err := each(ctx, pg, head+q.Text, readOnly, "EXPLAIN TABLE "+name); err != nil {
+	if err := each(ctx, pg, head+q.Text); err != nil {
 		return "", refused(err, head, q.Text)
+	}
+	explain, err := q.enter(ctx, pg, pgdeclare.Proxy{Query: "EXPLAIN TABLE " + name, Returns: "text"})
+	if err == nil {
+		err = each(ctx, pg, explain)
+	}
+	if err != nil {
+		return "", refused(err, "", "")
 	}
 	return ask(ctx, pg, "SELECT to_regclass($1)::oid", name)
 }

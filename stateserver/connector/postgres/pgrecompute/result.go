@@ -33,6 +33,8 @@ type result struct {
 	query    catalog.Query
 	periodic bool
 	watched  []catalog.Name
+	// `declaration` is nil unless the database declares the view.
+	declaration *planv1.Declaration
 
 	// The query was last analyzed at analyzedAt, when its `objects` had the `fingerprint`.
 	objects     objects
@@ -60,6 +62,7 @@ func newResult(plan *planv1.Source, index int, memory *budget.Buffer) *result {
 	for _, i := range q.Inputs {
 		r.watched = append(r.watched, catalog.Name{Schema: all.Watched[i].Schema, Name: all.Watched[i].Name})
 	}
+	r.declaration = q.Declaration
 	return r
 }
 

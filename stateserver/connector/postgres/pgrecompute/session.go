@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // askLimit bounds a short statement, so that a server that has vanished is noticed.
@@ -41,15 +43,63 @@ func each(ctx context.Context, pg *pgconn.PgConn, statements ...string) error {
 	return nil
 }
 
-// begin starts a transaction with the settings and the temporary objects of a query.
-func begin(ctx context.Context, pg *pgconn.PgConn, q catalog.Query) error {
+// Query is a query with the role that runs it.
+type Query struct {
+	catalog.Query
+	// Owner is empty unless the database declares the view. The texts then only name definitions, so parsing them runs no user's code.
+	Owner string
+}
+
+func (r *result) ownedQuery() Query { return Query{r.query, r.declaration.GetOwner()} }
+
+// begin starts a transaction with the settings and the temporary objects of a query. A declared view gets its search path only from `enter`.
+func begin(ctx context.Context, pg *pgconn.PgConn, q Query) error {
 	if err := each(ctx, pg, "BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE"); err != nil {
 		return err
 	}
-	if _, err := ask(ctx, pg, "SELECT set_config(key, value, true) FROM json_each_text($1)", jsonOf(q.Settings)); err != nil {
+	settings := map[string]string{}
+	maps.Copy(settings, q.Settings)
+	if q.Owner != "" {
+		settings["search_path"] = pgdeclare.SafePath
+	}
+	if _, err := ask(ctx, pg, "SELECT set_config(key, value, true) FROM pg_catalog.json_each_text($1)", jsonOf(settings)); err != nil {
 		return err
 	}
 	return each(ctx, pg, q.Setup...)
+}
+
+// handOver gives the temporary views to a role, so that they show only what that role may read.
+const handOver = `SELECT holdfast.run(format('ALTER VIEW %s OWNER TO %I', objid::regclass, $1::text), '{}'::jsonb)
+	FROM pg_depend WHERE refclassid = 'pg_namespace'::regclass AND refobjid = pg_my_temp_schema() AND classid = 'pg_class'::regclass`
+
+// enter makes the transaction read-only, and returns the statement that runs p.Query as the query's owner, under its search path.
+func (q Query) enter(ctx context.Context, pg *pgconn.PgConn, p pgdeclare.Proxy) (string, error) {
+	p.Owner = q.Owner
+	p.SearchPath = q.Settings["search_path"]
+	if pgdeclare.NeedsProxy(pg, q.Owner) {
+		if _, err := ask(ctx, pg, handOver, q.Owner); err != nil {
+			return "", err
+		}
+		return p.Call(), each(ctx, pg, p.Create(), readOnly)
+	}
+	if q.Owner != "" {
+		if _, err := ask(ctx, pg, "SELECT set_config('search_path', $1, true)", p.SearchPath); err != nil {
+			return "", err
+		}
+	}
+	return p.Query, each(ctx, pg, readOnly)
+}
+
+// leave ends the transaction with some statements. It ends the session if that may still have something of another role.
+func (q Query) leave(ctx context.Context, pg *pgconn.PgConn, statements string) error {
+	if !pgdeclare.NeedsProxy(pg, q.Owner) {
+		return pg.Exec(ctx, statements).Close()
+	}
+	err := pg.Exec(ctx, statements+"; "+pgdeclare.ForgetStatements).Close()
+	if err != nil {
+		hangUp(pg)
+	}
+	return err
 }
 
 const readOnly = "SET LOCAL transaction_read_only = on"

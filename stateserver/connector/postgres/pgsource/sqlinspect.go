@@ -17,6 +17,9 @@ import (
 
 // Inspector tells the planner how the source of a SQL job would follow a table. It changes nothing, and is not safe for concurrent use.
 type Inspector struct {
+	// NoDialing leaves out the trial of the source's own connections.
+	NoDialing bool
+
 	config config
 	db     *session
 	// `server` is nil until the first table is described. `obstacle` then says why no table can be followed, or is nil.
@@ -160,7 +163,7 @@ func (in *Inspector) checkServer(ctx context.Context) error {
 	c := &in.config
 	s, err := c.checkServer(ctx, in.db)
 	in.server = &s
-	if err != nil {
+	if err != nil || in.NoDialing {
 		return err
 	}
 	db, err := c.dial(ctx)

@@ -1,0 +1,88 @@
+package pgcompute
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
+)
+
+// queryOf returns the query for some rows of a batch. For a declared view it runs as the view's owner.
+func (s *Session) queryOf(b *catalog.Batch, rows [][][]byte) query {
+	q := query{settings: b.Operator.Settings, sql: Statement(b.Call), parameters: parametersOf(rows)}
+	owner := s.ownerOf(b)
+	if owner == "" {
+		return q
+	}
+	q.path = cmp.Or(s.SearchPath, q.settings["search_path"])
+	if !pgdeclare.NeedsProxy(s.Conn, owner) {
+		return q
+	}
+	// Unlike a cast, format() gives the text that a client would get.
+	q.proxy = &pgdeclare.Proxy{
+		Owner: owner, SearchPath: q.path, Returns: "text",
+		Parameters: append([]string{"integer"}, slices.Repeat([]string{"varchar[]"}, len(q.parameters)-1)...),
+		Query:      "SELECT CASE pg_catalog.num_nulls(answer) WHEN 0 THEN pg_catalog.format('%s', answer) END FROM (" + q.sql + ") answers (answer)",
+	}
+	q.sql = q.proxy.Call()
+	q.path = pgdeclare.SafePath
+	return q
+}
+
+func (s *Session) ownerOf(b *catalog.Batch) string {
+	return cmp.Or(s.Owner, b.Operator.GetDeclaration().GetOwner())
+}
+
+// locate gives an error in the text of a proxy's query the position that it would have without the proxy.
+func locate(err error, sql string) {
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.InternalQuery == sql {
+		server.Position = server.InternalPosition
+	}
+}
+
+// Describe returns the columns of a call's statement. Even parsing can run users' code, such as the checks of a domain in an array.
+func (s *Session) Describe(ctx context.Context, call *planv1.DelegatedCall) ([]pgconn.FieldDescription, error) {
+	sql := Statement(call)
+	if pgdeclare.NeedsProxy(s.Conn, s.Owner) {
+		defer s.rollBack(ctx, true)
+		// The server describes a cursor without parsing or running its query.
+		create := "DECLARE holdfast_call CURSOR FOR " + statement(call, func(int) string { return "(SELECT NULL)" })
+		begin := fmt.Sprintf("BEGIN READ WRITE; SET LOCAL statement_timeout = %d; ", s.Timeout.Milliseconds())
+		if err := s.Conn.Exec(ctx, begin+pgdeclare.RunAs(s.Owner, s.SearchPath, create)).Close(); err != nil {
+			locate(err, create)
+			return nil, err
+		}
+		sql = "FETCH holdfast_call"
+	} else if s.Owner != "" {
+		defer s.rollBack(ctx, false)
+		var steps pgconn.Batch
+		steps.ExecParams("BEGIN READ ONLY", nil, nil, nil, nil)
+		steps.ExecParams("SELECT set_config('search_path', $1, true)", [][]byte{[]byte(s.SearchPath)}, nil, nil, nil)
+		if err := s.Conn.ExecBatch(ctx, &steps).Close(); err != nil {
+			return nil, err
+		}
+	}
+	described, err := s.Conn.Prepare(ctx, "", sql, nil)
+	if err != nil {
+		return nil, err
+	}
+	return described.Fields, nil
+}
+
+// rollBack ends the transaction, or else the session.
+func (s *Session) rollBack(ctx context.Context, hadProxy bool) {
+	sql := "ROLLBACK"
+	if hadProxy {
+		sql += "; " + pgdeclare.ForgetStatements
+	}
+	if s.Conn.Exec(ctx, sql).Close() != nil {
+		_ = s.Conn.Close(ctx) // the socket is closed in any case
+	}
+}
