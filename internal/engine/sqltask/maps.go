@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // mapState implements relational.Maps.
@@ -39,10 +40,16 @@ type cell = statevalue.Entry
 // next minimum or top of a large group needs no page.
 const scanCells, startCells = 8, 1024
 
-// Scan implements relational.Maps. It holds no entry while it visits, because a visit may evict the map, which is then divided.
+// Scan implements relational.Maps.
 func (s *mapState) Scan(key []byte, visit func(field, data []byte) (bool, error)) error {
+	return s.ScanAfter(key, nil, visit)
+}
+
+// ScanAfter implements relational.Maps. It holds no entry while it visits, because a visit may evict the map, which is then divided.
+func (s *mapState) ScanAfter(key, after []byte, visit func(field, data []byte) (bool, error)) error {
 	var room [scanCells]cell
-	var last, page []byte
+	var page []byte
+	last := after
 	for done := false; !done; {
 		e, err := s.entry(key, nil)
 		if err != nil {
@@ -51,7 +58,7 @@ func (s *mapState) Scan(key []byte, visit func(field, data []byte) (bool, error)
 		cells := knownCells(room[:0], e, last)
 		done = !e.Divided() && len(cells) < scanCells
 		if e.Divided() && len(cells) == 0 {
-			if cells, page, err = s.readPage(e, last, page); err != nil {
+			if cells, page, err = s.readPage(e, last, page, after != nil && page == nil); err != nil {
 				return err
 			}
 			done = page == nil
@@ -89,12 +96,15 @@ func seekAfter(e workingcopy.Entry, last []byte) workingcopy.Cursor {
 }
 
 // readPage returns the cells after `last` up to the end of a page, with the changes that the host lacks, and names the next page.
-func (s *mapState) readPage(e workingcopy.Entry, last, page []byte) (cells []cell, next []byte, _ error) {
-	part := e.WantPage(page)
-	if err := s.rt.Fetch(); err != nil {
-		return nil, nil, err
+// With `seeks`, it skips the pages before `last`.
+func (s *mapState) readPage(e workingcopy.Entry, last, page []byte, seeks bool) (cells []cell, next []byte, _ error) {
+	if seeks {
+		page = append([]byte{keyedstate.RowEntry}, last...)
 	}
-	stored, next, err := part.Page()
+	stored, next, err := s.fetchPage(e, page)
+	if seeks && err == nil && len(stored) == 0 && next == nil { // the host may store the map as one value, which is only on the first page
+		stored, _, err = s.fetchPage(e, nil)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
@@ -108,6 +118,14 @@ func (s *mapState) readPage(e workingcopy.Entry, last, page []byte) (cells []cel
 		e.LearnNext(cells[:min(len(cells), startCells)])
 	}
 	return cells, next, nil
+}
+
+func (s *mapState) fetchPage(e workingcopy.Entry, page []byte) (stored, next []byte, _ error) {
+	part := e.WantPage(page)
+	if err := s.rt.Fetch(); err != nil {
+		return nil, nil, err
+	}
+	return part.Page()
 }
 
 // mergePage merges a page with the local cells, which take precedence. Those after the page belong only to the final one.

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -26,6 +27,8 @@ type Program struct {
 	Database Database
 	// Errors has the limits on skipped rows.
 	Errors config.RecordErrors
+	// News gets a value, if it has room, when a checkpoint would have work to do. It may be nil.
+	News chan<- struct{}
 }
 
 // NewTask implements [slot.Program].
@@ -95,6 +98,7 @@ func (t *task) Process(from int) (int, error) {
 		}
 	}
 	t.current = noRecord
+	t.announce()
 	return t.run.Len(), t.explain(t.chain.Flush())
 }
 
@@ -112,7 +116,18 @@ func (t *task) take(i int) error {
 // Step implements slot.Stepper.
 func (t *task) Step(checkpoint uint64) error {
 	t.stepped = time.Now()
+	defer t.announce()
 	return t.explain(t.chain.Step(checkpoint))
+}
+
+func (t *task) announce() {
+	if !t.chain.HasNews() {
+		return
+	}
+	select {
+	case t.News <- struct{}{}:
+	default:
+	}
 }
 
 // End implements slot.Stepper.
@@ -129,13 +144,17 @@ func (t *task) Moving() bool {
 // explain makes the errors that a restart would only repeat suspend the job.
 func (t *task) explain(err error) error {
 	if failed, ok := errors.AsType[*relational.RowError](err); ok {
-		return slot.Suspension(errors.New(t.locate(failed.Operator, failed.Err) +
+		build := t.Plan.GetOperators()[failed.Operator].GetBuild()
+		if build != "" {
+			build = relational.Blame(build)
+		}
+		return slot.Suspension(errors.New(build + t.locate(failed.Operator, failed.Err) +
 			`. Correct the input or the query, or leave such rows out with SET "execution.record-errors.action" = 'skip'`))
 	}
 	if errors.Is(err, relational.ErrInconsistent) && slices.ContainsFunc(t.Plan.GetOperators(), relational.ToProgram) {
 		err = fmt.Errorf("%w, which for a program is `holdfast run --fresh`", err)
 	}
-	if errors.Is(err, relational.ErrTooLarge) || errors.Is(err, relational.ErrInconsistent) {
+	if errors.Is(err, relational.ErrTooLarge) || errors.Is(err, relational.ErrInconsistent) || errors.Is(err, catalog.ErrUnanswered) {
 		return slot.Suspension(err)
 	}
 	return err

@@ -18,7 +18,7 @@ import (
 )
 
 // maxWatched is the number of tables that one source can follow.
-const maxWatched = 100
+const maxWatched = 1000
 
 // declareRefused declares a view of Request.Reasons.
 func (b *binder) declareRefused(v *ast.RangeVar, materialized bool) (tableName, error) {

@@ -40,6 +40,10 @@ type Request struct {
 	Mode string
 	// Reasons comes from [Survey]. The database recomputes those views.
 	Reasons Reasons
+	// Only is the number of the one statement whose result is wanted, or 0.
+	Only int
+	// Declared is set if the database has declared the views, and so has their tables.
+	Declared bool
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.
@@ -93,6 +97,8 @@ type binder struct {
 	refused     map[tableName]*refusedView
 	recomputing *logical.Endpoint
 	translation *translation
+	// unbound has the views that Request.Only has not needed so far.
+	unbound map[tableName]*ast.RawStmt
 
 	// offset is the position of the current statement.
 	offset      int32
@@ -138,7 +144,7 @@ func newBinder(ctx context.Context, r Request) (*binder, []*ast.RawStmt, error) 
 	if err := b.openSession(); err != nil {
 		return nil, nil, err
 	}
-	return b, statements, b.declareInputs(statements)
+	return b, b.alone(statements), b.declareInputs(statements)
 }
 
 // positioned gives the position of the current statement to a refusal that has none.

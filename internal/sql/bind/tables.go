@@ -159,6 +159,9 @@ func (b *binder) tableRef(env environment, v *ast.RangeVar) (*relation, error) {
 			return w.query.relation(tableName{name: w.name}), nil
 		}
 	}
+	if err := b.bindEarlier(b.qualify(v.Schemaname, v.Relname)); err != nil {
+		return nil, err
+	}
 	if err := b.checkMaintained(env, v); err != nil {
 		return nil, err
 	}

@@ -2,6 +2,9 @@ package catalog
 
 import (
 	"context"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -38,3 +41,18 @@ type Description struct {
 
 // NoTables is the only topic of a source that recomputes views and watches no table. Such a source has no replication slot.
 const NoTables = "(no tables)"
+
+// IsTable reports whether a relation of a source has the rows of a table.
+func IsTable(r *planv1.Relation) bool { return r.Premises == nil && r.Recomputation == nil }
+
+// Watched returns the tables whose changes make a separate source recompute views. In its records, they are numbered after its relations.
+func Watched(s *planv1.Source) (all []*planv1.Relation) {
+	for _, r := range s.Relations {
+		for _, table := range r.Recomputation.GetWatched() {
+			if !slices.ContainsFunc(all, func(known *planv1.Relation) bool { return proto.Equal(known, table) }) {
+				all = append(all, table)
+			}
+		}
+	}
+	return all
+}

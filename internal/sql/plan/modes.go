@@ -30,21 +30,37 @@ func (v View) Mode() string {
 
 // Views returns the materialized views of a plan.
 func Views(p *planv1.Plan) (all []View) {
-	recomputed := map[catalog.Name]View{}
 	for _, op := range p.GetOperators() {
-		source := op.GetSource()
-		for i, q := range source.GetRecomputation().GetQueries() {
-			name := catalog.Name{Schema: source.Relations[i].Schema, Name: source.Relations[i].Name}
-			inputs := logical.Map(pick(source.Recomputation.Watched, ints(q.Inputs)), (*planv1.Relation).GetName)
-			recomputed[name] = View{name, q, cmp.Or(clause("at intervals, because ", q.Periodic), "after a change of "+list(inputs))}
-		}
 		for _, r := range op.GetGate().GetResults() {
-			if name := (catalog.Name{Schema: r.Schema, Name: r.Name}); r.Owned {
-				all = append(all, cmp.Or(recomputed[name], View{Name: name}))
+			if r.Owned {
+				all = append(all, ViewOf(p, r))
 			}
 		}
 	}
 	return all
+}
+
+// ViewOf describes one result of a plan.
+func ViewOf(p *planv1.Plan, result *planv1.Result) View {
+	name := catalog.Name{Schema: result.Schema, Name: result.Name}
+	isGrafted := result.Build != nil && !result.Build.Inherited
+	for _, op := range p.GetOperators() {
+		for i, r := range op.GetSource().GetRelations() {
+			switch shared := op.GetSource().Recomputation; {
+			case isGrafted && r.Recomputation != nil && r.Id == result.Build.Id:
+				return recomputedView(name, r.Recomputation, 0)
+			case !isGrafted && shared != nil && r.Schema == name.Schema && r.Name == name.Name:
+				return recomputedView(name, shared, i)
+			}
+		}
+	}
+	return View{Name: name}
+}
+
+func recomputedView(name catalog.Name, all *planv1.Recomputation, index int) View {
+	q := all.Queries[index]
+	inputs := logical.Map(pick(all.Watched, ints(q.Inputs)), (*planv1.Relation).GetName)
+	return View{name, q, cmp.Or(clause("at intervals, because ", q.Periodic), "after a change of "+list(inputs))}
 }
 
 // ExplainViews describes the mode of each materialized view, with all its reasons.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"math"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
@@ -23,6 +24,8 @@ type Options struct {
 	Skip bool
 	// Database answers a whole batch, or returns the error that ends the attempt. It may be nil if the plan delegates nothing.
 	Database func(*catalog.Batch) error
+	// SideWork lets tests shorten the time in which a step replays rows.
+	SideWork time.Duration
 }
 
 // Chain is the part of a plan that one subtask runs. It is not safe for concurrent use, and is unusable after an error.
@@ -30,7 +33,11 @@ type Chain struct {
 	plan    *planv1.Plan
 	host    Host
 	options Options
-	session *value.Session
+	// `session` is the session of the operator or edge that is being compiled. Afterwards it is `common`, the session of the plan.
+	session, common *value.Session
+	// `news` is set while another step would have work to do.
+	news      bool
+	steppedAt time.Time
 	// `nodes` is in the order of the plan.
 	nodes []*node
 	// `inbox` holds the rows that have arrived from other subtasks, all for the same side.
@@ -59,7 +66,7 @@ func NewChain(p *planv1.Plan, head int, host Host, options Options) (*Chain, err
 		return nil, err
 	}
 	options.MaxPairs = cmp.Or(options.MaxPairs, DefaultMaxPairs)
-	c := &Chain{plan: p, host: host, options: options, session: session, roles: rolesOf(p)}
+	c := &Chain{plan: p, host: host, options: options, common: session, roles: rolesOf(p)}
 	c.meter = value.Meter{Granted: meterStep, More: c.account}
 	session.Meter = &c.meter
 	if c.inbox.to, err = c.open(head); err != nil {
@@ -72,8 +79,24 @@ func NewChain(p *planv1.Plan, head int, host Host, options Options) (*Chain, err
 			}
 		}
 	}
+	c.session = session
 	return c, err
 }
+
+// useSession sets the session of the expressions that are compiled next. Nil stands for the plan's.
+func (c *Chain) useSession(planned *planv1.Session) (err error) {
+	c.session = c.common
+	if planned == nil {
+		return nil
+	}
+	if c.session, err = value.NewSession(planned); err == nil {
+		c.session.Meter = &c.meter
+	}
+	return err
+}
+
+// HasNews reports whether a step would change a result or a hold, as far as sources and replays are concerned (rule Q87).
+func (c *Chain) HasNews() bool { return c.news }
 
 func (c *Chain) find(index int) *node {
 	for _, n := range c.nodes {
@@ -91,6 +114,10 @@ func (c *Chain) open(index int) (_ *node, err error) {
 	}
 	n := &node{chain: c, index: index, spec: c.plan.GetOperators()[index]}
 	c.nodes = append(c.nodes, n)
+	if err := c.useSession(n.spec.GetSession()); err != nil {
+		return nil, err
+	}
+	n.session = c.session
 	if err := n.openTime(); err != nil {
 		return nil, err
 	}
@@ -143,6 +170,8 @@ func (c *Chain) End() error {
 
 func (c *Chain) step(checkpoint uint64) error {
 	c.values.separate = false
+	c.news = false
+	c.steppedAt = time.Now()
 	if err := c.inbox.flush(); err != nil {
 		return err
 	}

@@ -157,7 +157,7 @@ func (d *delegate) answer(c delegatedCall, all []*question) error {
 		return err
 	}
 	for i, q := range asked {
-		q.row = append(q.row, expr.PackAnswer(b.Answers[i].Value(d.chain.session, c.Type)))
+		q.row = append(q.row, expr.PackAnswer(b.Answers[i].Value(d.session, c.Type)))
 	}
 	return d.chain.fatal
 }
@@ -177,17 +177,17 @@ func (d *delegate) textsOf(c delegatedCall, row value.Row) ([][]byte, error) {
 	case err != nil:
 		return nil, err
 	case c.Aggregates:
-		return expr.GroupTexts(d.chain.session, c.Parameters, arguments[0])
+		return expr.GroupTexts(d.session, c.Parameters, arguments[0])
 	}
-	return d.chain.texts(c.Parameters, arguments), nil
+	return d.texts(c.Parameters, arguments), nil
 }
 
 // texts returns the text of each value, or nil for NULL.
-func (c *Chain) texts(types []*planv1.Type, row value.Row) [][]byte {
+func (n *node) texts(types []*planv1.Type, row value.Row) [][]byte {
 	all := make([][]byte, len(row))
 	for i, v := range row {
 		if !v.IsNull() {
-			all[i] = value.AppendText([]byte{}, c.session, types[i], v)
+			all[i] = value.AppendText([]byte{}, n.session, types[i], v)
 		}
 	}
 	return all

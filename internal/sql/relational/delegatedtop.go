@@ -176,7 +176,7 @@ func (t *delegatedTop) rank(entries []*entry) error {
 			return err
 		}
 		keys := logical.Map(t.top.Order, func(k *planv1.SortKey) value.Value { return row[k.Column] })
-		b.Rows = append(b.Rows, t.chain.texts(t.call.Parameters, keys))
+		b.Rows = append(b.Rows, t.texts(t.call.Parameters, keys))
 	}
 	err := t.ask(b)
 	for i := 0; i < len(entries) && err == nil; i++ {

@@ -31,6 +31,12 @@ type edge struct {
 	// `expansions` has the calls of each step, and `expanded` counts their results for the current row.
 	expansions [][]expr.RowsFunc
 	expanded   int
+	// `build` is the id of the receiver's build, and `replay` is as in the plan. A `muted` edge gets no rows.
+	receiver      int
+	build, replay string
+	muted         bool
+	// `own` is a report that only this edge sends, at each step. It may be empty.
+	own report
 }
 
 func (n *node) connect(receiver, input int) (err error) {
@@ -39,6 +45,17 @@ func (n *node) connect(receiver, input int) (err error) {
 	in := to.GetInputs()[input]
 	e := &edge{from: n, relation: int(in.GetRelation()), remote: c.host.Edge(receiver, input), errors: map[string]int64{}}
 	e.local.side = int(in.GetSide())
+	e.receiver = receiver
+	e.replay = in.GetReplay()
+	e.build = to.GetBuild()
+	session := to.GetSession()
+	if results := to.GetGate().GetResults(); e.local.side < len(results) {
+		e.build = results[e.local.side].GetBuild().GetId()
+		session = results[e.local.side].GetBuild().GetSession()
+	}
+	if err := c.useSession(session); err != nil {
+		return err
+	}
 	e.keepsUnmatched = joinSide(to, e.local.side).GetOuter()
 	e.onlyAdds = to.GetAppends() && (to.GetAggregate() != nil || to.GetTop() != nil)
 	n.edges = append(n.edges, e)
@@ -72,7 +89,10 @@ func (e *edge) put(row value.Row, weight int64) error {
 	err := e.putFrom(0, row, weight)
 	e.from.chain.noteTexts((meter.Used - used) / 2)
 	meter.Restore(used)
-	return err
+	if err != nil {
+		return blame(e.build, err)
+	}
+	return nil
 }
 
 // putFrom takes a row that has passed the steps before `first`.
@@ -175,6 +195,12 @@ func (e *edge) endStep(checkpoint uint64) error {
 			continue
 		}
 		if err := e.sendReport(r); err != nil {
+			return err
+		}
+	}
+	if e.own.hold != "" || e.own.position != "" {
+		e.own.checkpoint = checkpoint
+		if err := e.sendReport(e.own); err != nil {
 			return err
 		}
 	}

@@ -12,19 +12,27 @@ type errorCount struct {
 	node  *node
 	total number
 	texts *bag
+	key   []byte
 }
 
 func newErrorCount(n *node) (*errorCount, error) {
-	total, err := n.number("errors")
+	total, err := n.number(errorsNumber)
 	if err != nil {
 		return nil, err
 	}
 	texts, err := n.bag(errorsState)
-	return &errorCount{n, total, texts}, err
+	return &errorCount{n, total, texts, onlyKey}, err
 }
 
+// ofResult returns the count of the errors that reach one result of a gate.
+func (c *errorCount) ofResult(number int64) *errorCount {
+	return &errorCount{c.node, c.total.sibling(errorsNumber, number), c.texts, errorsKey(number)}
+}
+
+func errorsKey(result int64) []byte { return append([]byte{1}, resultKey(result)...) }
+
 func (c *errorCount) add(text string, weight int64) error {
-	if _, err := c.texts.sum(onlyKey, entry{field: appendHash(nil, []byte(text)), row: []byte(text), count: weight}); err != nil {
+	if _, err := c.texts.sum(c.key, entry{field: appendHash(nil, []byte(text)), row: []byte(text), count: weight}); err != nil {
 		return err
 	}
 	return c.total.add(weight)
@@ -43,7 +51,7 @@ func (c *errorCount) hold(checkpoint uint64, side int) (string, error) {
 		return "", errNegative
 	}
 	var text string
-	err = c.texts.scan(onlyKey, func(e entry) (bool, error) {
+	err = c.texts.scan(c.key, func(e entry) (bool, error) {
 		text = string(e.row)
 		return e.count < 0, nil
 	})

@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"cmp"
 	"errors"
 	"math"
 	"math/rand/v2"
@@ -14,6 +15,8 @@ type gate struct {
 	errors  *errorCount
 	// `token` identifies the last release with rows, and is 0 before the first (rule Q13).
 	token number
+	// `attributed` is the part of the errors that the results have counted too.
+	attributed number
 }
 
 func newGate(n *node) (g *gate, err error) {
@@ -24,6 +27,10 @@ func newGate(n *node) (g *gate, err error) {
 	if g.errors, err = newErrorCount(n); err != nil {
 		return nil, err
 	}
+	if g.token, err = n.number(tokenNumber); err != nil {
+		return nil, err
+	}
+	g.attributed = number{g.token.state, []byte(attributedNumber)}
 	for i := range n.spec.GetGate().GetResults() {
 		r, err := newResult(g, i)
 		if err != nil {
@@ -31,13 +38,18 @@ func newGate(n *node) (g *gate, err error) {
 		}
 		g.results = append(g.results, r)
 	}
-	g.token, err = n.number("token")
-	return g, err
+	return g, nil
 }
 
 func (g *gate) process(side int, deltas []delta) error { return g.results[side].add(deltas) }
 
-func (g *gate) countError(_ int, text string, weight int64) error { return g.errors.add(text, weight) }
+// countError also counts for the result, which a later plan may drop.
+func (g *gate) countError(side int, text string, weight int64) error {
+	if err := g.errors.add(text, weight); err != nil || side == anySide {
+		return err
+	}
+	return cmp.Or(g.results[side].errors.add(text, weight), g.attributed.add(weight))
+}
 
 func (g *gate) step(checkpoint uint64) (err error) {
 	if g.held, err = g.closedBy(checkpoint); err != nil {
@@ -60,12 +72,8 @@ func (g *gate) closedBy(checkpoint uint64) (string, error) {
 		return hold, err
 	}
 	for _, r := range g.results {
-		duplicates, err := r.duplicates.get()
-		if err != nil {
-			return "", err
-		}
-		if duplicates > 0 {
-			return g.failing(checkpoint, "the result has several rows for one key of "+r.GetName())
+		if hold, err := r.duplicateHold(checkpoint); hold != "" || err != nil {
+			return hold, err
 		}
 	}
 	return "", nil
@@ -84,11 +92,17 @@ func (g *gate) release(checkpoint uint64) error {
 	}
 	token := previous
 	if previous == 0 || g.out != written {
-		token = 1 + rand.Int64N(math.MaxInt64)
+		token = newToken()
 		if err := g.token.set(token); err != nil {
 			return err
 		}
 	}
+	return g.endRelease(checkpoint, previous, token)
+}
+
+func newToken() int64 { return 1 + rand.Int64N(math.MaxInt64) }
+
+func (g *gate) endRelease(checkpoint uint64, previous, token int64) error {
 	positions := map[string]string{}
 	var now string
 	for _, r := range g.reports {
@@ -96,7 +110,7 @@ func (g *gate) release(checkpoint uint64) error {
 		case r.checkpoint != checkpoint:
 		case from.GetClock() != nil:
 			now = r.position
-		default:
+		case from.GetSource() != nil && r.hold == "":
 			positions[from.GetUid()] = r.position
 		}
 	}

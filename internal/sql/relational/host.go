@@ -55,6 +55,8 @@ type Maps interface {
 	Put(key, field, data []byte)
 	// Scan visits the fields in order, until `visit` returns false. Of this map, `visit` may change only fields that it has seen.
 	Scan(key []byte, visit func(field, data []byte) (bool, error)) error
+	// ScanAfter is like Scan for the fields after the given one, which may be nil.
+	ScanAfter(key, after []byte, visit func(field, data []byte) (bool, error)) error
 }
 
 // Ref names a value, a map, or a field of a map.

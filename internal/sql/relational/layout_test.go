@@ -32,8 +32,12 @@ func (m MemoryMaps) Put(key, field, data []byte) {
 }
 
 func (m MemoryMaps) Scan(key []byte, visit func(field, data []byte) (bool, error)) error {
+	return m.ScanAfter(key, nil, visit)
+}
+
+func (m MemoryMaps) ScanAfter(key, after []byte, visit func(field, data []byte) (bool, error)) error {
 	for _, name := range slices.SortedFunc(maps.Keys(m), func(a, b [2]string) int { return strings.Compare(a[1], b[1]) }) {
-		if name[0] != string(key) {
+		if name[0] != string(key) || after != nil && name[1] <= string(after) {
 			continue
 		}
 		if more, err := visit([]byte(name[1]), m[name]); !more || err != nil {

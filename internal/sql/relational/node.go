@@ -74,6 +74,9 @@ func newOperator(n *node) (operator, error) {
 		if kind.Gate.GetDirect() {
 			return newDirect(n)
 		}
+		if kind.Gate.GetSeries() != "" {
+			return newBuildGate(n)
+		}
 		return newGate(n)
 	}
 	return nil, fmt.Errorf("this release does not know the kind of the operator %s", n.spec.GetUid())
@@ -85,6 +88,7 @@ type node struct {
 	chain    *Chain
 	index    int
 	spec     *planv1.Operator
+	session  *value.Session
 	edges    []*edge
 	// `reports` has what the sources have said about the next barrier.
 	reports []report
@@ -110,7 +114,7 @@ type report struct {
 	// `side` is the side of the operator on which the report has arrived.
 	side int
 	// Either `hold` says why the source holds the gates, or `position` is its place in the database's log. A clock
-	// operator reports now() as its position.
+	// operator reports now() as its position. A report on one relation has the relation's reader as its source.
 	hold, position string
 }
 
@@ -139,7 +143,7 @@ func (n *node) endStep(checkpoint uint64) error {
 		n.moveHorizons()
 	}
 	if err := n.operator.step(checkpoint); err != nil {
-		return err
+		return blame(n.spec.GetBuild(), err)
 	}
 	for _, e := range n.edges {
 		if err := e.endStep(checkpoint); err != nil {
@@ -158,7 +162,7 @@ func (n *node) emitTo(relation int, row value.Row, weight int64) error {
 		n.stamp(row)
 	}
 	for _, e := range n.edges {
-		if e.relation != relation {
+		if e.relation != relation || e.muted {
 			continue
 		}
 		if err := e.put(row, weight); err != nil {
@@ -283,7 +287,7 @@ func (b *batch) flush() error {
 	}
 	b.to.in += uint64(len(b.deltas))
 	if err := b.to.operator.process(b.side, b.deltas); err != nil {
-		return err
+		return blame(b.to.spec.GetBuild(), err)
 	}
 	work := b.size + rowWork*len(b.deltas)
 	clear(b.deltas)

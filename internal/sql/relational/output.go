@@ -32,6 +32,9 @@ type output struct {
 func newOutput(n *node) (*output, error) {
 	to, err := n.chain.host.Sink(n.index)
 	o := &output{node: n, gate: n.spec.GetGate(), sink: to, changes: EmitsChanges(n.spec)}
+	if len(o.gate.GetResults()) == 0 {
+		return o, err
+	}
 	for _, column := range o.gate.GetResults()[0].GetColumns() {
 		o.labels = append(o.labels, rows.Label(column.GetName()))
 	}
@@ -158,7 +161,7 @@ func (o *output) endRelease(positions map[string]string, now string, previous, t
 	if o.gate.GetEncoding() != planv1.Encoding_ENCODING_TUPLES {
 		return nil
 	}
-	tokens := []tuple.Field{textField(strconv.FormatInt(previous, 10)), textField(strconv.FormatInt(token, 10))}
+	tokens := tokenFields(previous, token)
 	if now != "" && len(positions) == 0 {
 		positions[""] = ""
 	}
@@ -175,6 +178,10 @@ func (o *output) endRelease(positions map[string]string, now string, previous, t
 		}
 	}
 	return nil
+}
+
+func tokenFields(previous, token int64) []tuple.Field {
+	return []tuple.Field{textField(strconv.FormatInt(previous, 10)), textField(strconv.FormatInt(token, 10))}
 }
 
 func textField(text string) tuple.Field {

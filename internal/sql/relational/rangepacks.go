@@ -107,6 +107,22 @@ func (r *rangePacks) Scan(key []byte, visit func(field, data []byte) (bool, erro
 	return r.rest.Scan(key, visit)
 }
 
+// scanPacksFrom visits the packed rows in order, from the pack of a field on. The field may be nil, and `visit` must change nothing.
+func (r *rangePacks) scanPacksFrom(field []byte, visit func(field, data []byte) (bool, error)) error {
+	var first []byte
+	if field != nil {
+		first = appendRange(nil, field)
+		stored, err := r.packs.Get(rangesKey, first)
+		if err != nil {
+			return err
+		}
+		if more, err := pack(stored).scan(visit); !more || err != nil {
+			return err
+		}
+	}
+	return r.packs.ScanAfter(rangesKey, first, func(_, stored []byte) (bool, error) { return pack(stored).scan(visit) })
+}
+
 func (r *rangePacks) put(key, field, data []byte, exists bool) error {
 	s, err := r.find(field)
 	if err != nil {

@@ -18,7 +18,8 @@ type reader struct {
 	// `place` says where a followed database's records have left the input.
 	place tuple.Record
 	// inAtStep is the number of rows that had been read at the last step.
-	inAtStep uint64
+	inAtStep   uint64
+	openAtStep bool
 }
 
 func newReader(n *node) *reader {
@@ -78,18 +79,36 @@ func (r *reader) readTuple(record []byte) error {
 		return err
 	}
 	if t.Op >= tuple.Open {
-		r.place = tuple.Record{Op: t.Op, Text: t.Text}
+		r.readStatus(t)
 		return nil
 	}
+	r.chain.news = true
 	if r.place.Op == tuple.Open {
 		r.place = tuple.Record{Op: tuple.Moving}
 	}
 	r.in++
+	if t.Table >= len(r.source.GetRelations()) { // the table is only watched
+		return nil
+	}
 	row, err := r.changeOf(t)
 	if err != nil {
 		return r.fail(err, 1, true)
 	}
 	return r.emitTo(t.Table, row, 1)
+}
+
+func (r *reader) readStatus(t *tuple.Record) {
+	if t.Op != tuple.Progress {
+		r.chain.news = r.chain.news || t.Op == tuple.Held || t.Op == tuple.Open && !r.openAtStep
+		r.place = tuple.Record{Op: t.Op, Text: t.Text}
+		return
+	}
+	for _, e := range r.edges {
+		if e.relation == t.Table {
+			r.chain.news = r.chain.news || e.own.hold != t.Text
+			e.own = report{source: e.receiver, hold: t.Text, position: string(t.New[0].Text)}
+		}
+	}
 }
 
 // changeOf returns the row that takes a change to the table operator.
@@ -132,6 +151,7 @@ func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into val
 
 func (r *reader) step(checkpoint uint64) error {
 	r.inAtStep = r.in
+	r.openAtStep = r.place.Op == tuple.Open
 	own := report{checkpoint: checkpoint, source: r.index}
 	switch {
 	case checkpoint == endOfInput:

@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"encoding/binary"
 	"fmt"
-	"strconv"
 
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -14,10 +13,13 @@ import (
 // result is one table, topic or directory that a gate writes.
 type result struct {
 	*planv1.Result
-	gate    *gate
-	chain   *Chain
-	index   int
+	gate  *gate
+	chain *Chain
+	index int
+	// `number` identifies the result's state.
+	number  int64
 	pending *pending
+	errors  *errorCount
 	// `copies` counts the released copies of each row if `numbered` is set, and otherwise the rows of each key that may have several.
 	copies *bag
 	// `duplicates` counts the rows whose key another row has too. They cannot be skipped.
@@ -42,14 +44,28 @@ func newResult(g *gate, index int) (r *result, err error) {
 	if r.copies, err = g.bag(copiesState); err != nil {
 		return nil, err
 	}
-	if r.duplicates, err = g.number("duplicates-" + strconv.Itoa(index)); err != nil {
-		return nil, err
+	r.number = int64(index)
+	if r.Build != nil {
+		r.number = r.Build.Number
 	}
-	if r.serial, err = g.number("serial-" + strconv.Itoa(index)); err != nil {
-		return nil, err
-	}
-	r.pending, err = newPending(g.node, binary.AppendVarint(nil, int64(index)))
+	r.duplicates = g.token.sibling(duplicatesNumber, r.number)
+	r.serial = g.token.sibling(serialNumber, r.number)
+	r.errors = g.errors.ofResult(r.number)
+	r.pending, err = newPending(g.node, resultKey(r.number))
 	return r, err
+}
+
+func resultKey(number int64) []byte { return binary.AppendVarint(nil, number) }
+
+// duplicateHold returns a hold while a key has several rows, and otherwise "".
+func (r *result) duplicateHold(checkpoint uint64) (string, error) {
+	if !r.keyed || r.GetUnique() {
+		return "", nil
+	}
+	if duplicates, err := r.duplicates.get(); duplicates <= 0 || err != nil {
+		return "", err
+	}
+	return r.gate.failing(checkpoint, "the result has several rows for one key of "+r.GetName())
 }
 
 func (r *result) add(deltas []delta) error {
@@ -123,7 +139,7 @@ func (r *result) releaseAll(entries []sortedEntry) error {
 	switch {
 	case r.keyed:
 		release = r.releaseKeyed
-	case r.numbered && r.gate.spec.GetAppends() && r.gate.spec.GetPacked():
+	case r.numbered && r.gate.spec.GetAppends() && r.gate.spec.GetPacked() && (r.Build == nil || r.Build.Inherited):
 		release = r.releaseSerial
 	case r.numbered:
 		release = r.releaseNumbered

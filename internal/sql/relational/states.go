@@ -94,6 +94,20 @@ func (n *node) number(name string) (number, error) {
 	return number{state, []byte(name)}, err
 }
 
+// The names of a gate's numbers. Checkpoints contain them.
+const (
+	tokenNumber      = "token"
+	errorsNumber     = "errors"
+	attributedNumber = "attributed"
+	duplicatesNumber = "duplicates"
+	serialNumber     = "serial"
+)
+
+// sibling returns a number in the same state that belongs to one result.
+func (n number) sibling(name string, result int64) number {
+	return number{n.state, strconv.AppendInt([]byte(name+"-"), result, 10)}
+}
+
 func (n number) get() (int64, error) {
 	data, err := n.state.Get(n.key)
 	v, _ := binary.Varint(data) // 0 if there is none

@@ -64,6 +64,9 @@ type table struct {
 	stored   *bag
 	expected []Ref
 	fields   [][]byte
+	// `replays` has the unfinished replays. `cursors` is nil until they have been loaded.
+	replays []*replay
+	cursors Maps
 }
 
 func newTable(n *node) (*table, error) {
@@ -72,9 +75,10 @@ func newTable(n *node) (*table, error) {
 	return &table{node: n, relation: relation, keyed: len(relation.GetKey()) > 0, stored: stored}, err
 }
 
-func (t *table) step(uint64) error { return nil }
-
 func (t *table) process(_ int, deltas []delta) error {
+	if err := t.loadReplays(); err != nil {
+		return err
+	}
 	t.expected = t.expected[:0]
 	t.fields = t.fields[:0]
 	for _, d := range deltas {
@@ -106,6 +110,7 @@ func (t *table) apply(key, field []byte, c change) error {
 	case c.op == tuple.Clear:
 		return t.stored.scan(key, func(e entry) (bool, error) {
 			t.stored.remove(key, e)
+			t.address(e.field)
 			return true, t.emitEncoded(e.row, -e.count)
 		})
 	case c.op == tuple.Insert && t.keyed:
@@ -175,6 +180,7 @@ func (t *table) put(key []byte, old entry, row value.Row) error {
 		e.count += old.count
 	}
 	t.stored.replace(key, old, e)
+	t.address(old.field)
 	if err := t.emit(row, 1); err != nil || !replaces {
 		return err
 	}
@@ -186,5 +192,6 @@ func (t *table) delete(key []byte, old entry) error {
 		return nil
 	}
 	t.stored.replace(key, old, entry{row: old.row, count: old.count - 1})
+	t.address(old.field)
 	return t.emitEncoded(old.row, -1)
 }

@@ -6,6 +6,7 @@ package tuple
 import (
 	"encoding/binary"
 	"errors"
+	"fmt"
 )
 
 // Op says what a record means.
@@ -34,6 +35,22 @@ const (
 	// Held means that Open may take long. Text is the reason, with any progress.
 	Held
 )
+
+// Progress describes the relation or result with the index Record.Table, until the next such record. Text says why it is held, or is empty.
+// New[0] is its position, or empty if it has that of Open. For a sink, it follows the result's rows, and Old has the result's tokens.
+const Progress Op = 32
+
+// ParsePosition returns the number of a position in PostgreSQL's log, or 0 for any other text.
+func ParsePosition(text string) uint64 {
+	var high, low uint32
+	if _, err := fmt.Sscanf(text, "%X/%X", &high, &low); err != nil {
+		return 0
+	}
+	return uint64(high)<<32 | uint64(low)
+}
+
+// Outdated begins the reason of a hold that only a new plan can lift.
+const Outdated = "the plan no longer fits the database: "
 
 // FailingQuery begins the reason of a hold that only a correction of the input can lift.
 const FailingQuery = "the query fails on the current input: "

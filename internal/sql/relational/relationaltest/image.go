@@ -1,6 +1,10 @@
 package relationaltest
 
-import "maps"
+import (
+	"maps"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
 
 // Image is all that outlives the process of a job: its checkpoint, and what its sinks have got. It can be stored as JSON.
 type Image struct {
@@ -34,5 +38,12 @@ func (j *Job) Continue(image Image) error {
 		return err
 	}
 	j.snapshots = image.Horizons
+	return j.start()
+}
+
+// TakeOver continues the job with another plan without event time. It must follow a checkpoint, and forgets the written records.
+func (j *Job) TakeOver(p *planv1.Plan) error {
+	j.plan = p
+	clear(j.records)
 	return j.start()
 }

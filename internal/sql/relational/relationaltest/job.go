@@ -39,7 +39,7 @@ type Job struct {
 	subtasks    [][]*subtask
 	bufferBytes int
 	states      map[string]state
-	tables      map[[2]int]table
+	tables      map[string]table
 	records     map[int][]Record
 	ended       map[int]bool
 	checkpoint  uint64
@@ -57,7 +57,7 @@ func New(p *planv1.Plan, seed uint64) (*Job, error) { return NewWith(p, seed, re
 func NewWith(p *planv1.Plan, seed uint64, options relational.Options) (*Job, error) {
 	j := &Job{
 		plan: p, options: options, random: rand.New(rand.NewPCG(seed, 0)), newest: map[int]int64{},
-		states: map[string]state{}, tables: map[[2]int]table{}, records: map[int][]Record{}, ended: map[int]bool{},
+		states: map[string]state{}, tables: map[string]table{}, records: map[int][]Record{}, ended: map[int]bool{},
 	}
 	if err := j.restart(); err != nil {
 		return nil, err

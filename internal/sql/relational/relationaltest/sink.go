@@ -25,7 +25,7 @@ func (j *Job) Records(gate int) []Record { return j.records[gate] }
 
 // Rows returns the rows that a sink of tuples holds, in the order in which they were written.
 func (j *Job) Rows(gate, result int) (all [][]*string) {
-	stored := slices.Concat(slices.Collect(maps.Values(j.tables[[2]int{gate, result}]))...)
+	stored := slices.Concat(slices.Collect(maps.Values(j.tables[j.tableName(gate, result)]))...)
 	slices.SortFunc(stored, func(a, b storedRow) int { return a.written - b.written })
 	for _, r := range stored {
 		all = append(all, r.values)
@@ -40,10 +40,10 @@ func (j *Job) write(operator int, key, record []byte) error {
 		return nil
 	}
 	var r tuple.Record
-	if err := r.Decode(record); err != nil || r.Op == tuple.Open {
+	if err := r.Decode(record); err != nil || r.Op >= tuple.Open {
 		return err
 	}
-	id := [2]int{operator, r.Table}
+	id := j.tableName(operator, r.Table)
 	if r.Op == tuple.Clear || j.tables[id] == nil {
 		j.tables[id] = table{}
 	}
@@ -104,4 +104,13 @@ func keyOf(result *planv1.Result, fields []tuple.Field) (string, error) {
 		key = value.AppendKey(key, column.GetType(), v)
 	}
 	return string(key), nil
+}
+
+// tableName names the table of a result in all plans of the job.
+func (j *Job) tableName(gate, result int) string {
+	o := j.plan.GetOperators()[gate]
+	if r := o.GetGate().GetResults()[result]; r.GetOwned() && r.GetName() != "" {
+		return r.GetSchema() + "." + r.GetName()
+	}
+	return fmt.Sprint(o.GetUid(), "/", result)
 }

@@ -100,6 +100,16 @@ func (v stateView) Scan(key []byte, visit func(field, data []byte) (bool, error)
 	return nil
 }
 
+// ScanAfter implements relational.Maps.
+func (v stateView) ScanAfter(key, after []byte, visit func(field, data []byte) (bool, error)) error {
+	return v.Scan(key, func(field, data []byte) (bool, error) {
+		if string(field) <= string(after) {
+			return true, nil
+		}
+		return visit(field, data)
+	})
+}
+
 // valueView implements relational.Values.
 type valueView struct{ stateView }
 

@@ -1,0 +1,128 @@
+package plan
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// graph is a plan whose edges have pointers instead of indexes, so that operators, relations and results can come and go.
+type graph struct {
+	*planv1.Plan
+	ends map[*planv1.Input]edgeEnds
+}
+
+// edgeEnds says where an edge leads. `relation` is set if it leaves a source, and `result` if it feeds a result.
+type edgeEnds struct {
+	from     *planv1.Operator
+	relation *planv1.Relation
+	result   *planv1.Result
+}
+
+// newGraph returns a copy of a plan.
+func newGraph(p *planv1.Plan) *graph {
+	g := &graph{Plan: proto.CloneOf(p), ends: map[*planv1.Input]edgeEnds{}}
+	for _, o := range g.Operators {
+		for _, in := range o.Inputs {
+			e := edgeEnds{from: g.Operators[in.Operator]}
+			if source := e.from.GetSource(); source != nil {
+				e.relation = source.Relations[in.Relation]
+			}
+			if results := o.GetGate().GetResults(); int(in.Side) < len(results) {
+				e.result = results[in.Side]
+			}
+			g.ends[in] = e
+		}
+	}
+	return g
+}
+
+func (g *graph) link(to *planv1.Operator, e edgeEnds) {
+	in := &planv1.Input{}
+	g.ends[in] = e
+	to.Inputs = append(to.Inputs, in)
+}
+
+// finish returns the plan without the parts that no gate reads.
+func (g *graph) finish() *planv1.Plan {
+	gates, others := partition(g.Operators, func(o *planv1.Operator) bool { return o.GetGate() != nil })
+	g.Operators = slices.Concat(others, gates)
+	needed, read := map[*planv1.Operator]bool{}, map[*planv1.Relation]bool{}
+	for _, o := range slices.Backward(g.Operators) {
+		needed[o] = needed[o] || o.GetGate() != nil && len(o.Inputs) > 0
+		for i := 0; needed[o] && i < len(o.Inputs); i++ {
+			needed[g.ends[o.Inputs[i]].from] = true
+			read[g.ends[o.Inputs[i]].relation] = true
+		}
+	}
+	g.Operators = slices.DeleteFunc(g.Operators, func(o *planv1.Operator) bool { return !needed[o] })
+	indexes := map[*planv1.Operator]uint32{}
+	for i, o := range g.Operators {
+		indexes[o] = uint32(i)
+		if source := o.GetSource(); source.GetConnector().GetName() == logical.Postgres {
+			keepRelations(source, read)
+		}
+		for _, in := range o.Inputs {
+			g.number(o, in, indexes)
+		}
+		nameTables(o)
+	}
+	return g.Plan
+}
+
+func (g *graph) number(o *planv1.Operator, in *planv1.Input, indexes map[*planv1.Operator]uint32) {
+	e := g.ends[in]
+	in.Operator = indexes[e.from]
+	if e.relation != nil {
+		in.Relation = uint32(slices.Index(e.from.GetSource().Relations, e.relation))
+	}
+	if gate := o.GetGate(); e.result != nil {
+		in.Side = uint32(slices.Index(gate.Results, e.result))
+	} else if gate != nil {
+		in.Side = uint32(len(gate.Results))
+	}
+}
+
+func keepRelations(s *planv1.Source, read map[*planv1.Relation]bool) {
+	kept, _ := partition(logical.Range(len(s.Relations)), func(i int) bool { return read[s.Relations[i]] })
+	if len(kept) == len(s.Relations) {
+		return
+	}
+	s.Relations = pick(s.Relations, kept)
+	if s.Recomputation != nil {
+		s.Recomputation.Queries = pick(s.Recomputation.Queries, kept)
+	} else {
+		s.Separate = true
+	}
+}
+
+// nameTables lists the tables of a separate source or of a gate with builds, in its connector and its description.
+func nameTables(o *planv1.Operator) {
+	var tables []catalog.Name
+	var connector *planv1.Connector
+	switch source, gate := o.GetSource(), o.GetGate(); {
+	case source.GetSeparate():
+		connector = source.Connector
+		o.Description = "FROM "
+		for _, r := range slices.Concat(source.Relations, catalog.Watched(source)) {
+			if catalog.IsTable(r) {
+				tables = append(tables, catalog.Name{Schema: r.Schema, Name: r.Name})
+			}
+		}
+	case gate.GetSeries() != "":
+		connector = gate.Connector
+		o.Description = "INTO "
+		tables = logical.Map(gate.Results, func(r *planv1.Result) catalog.Name { return catalog.Name{Schema: r.Schema, Name: r.Name} })
+	default:
+		return
+	}
+	connector.Topics = slices.Compact(slices.Sorted(slices.Values(logical.Map(tables, catalog.Name.Quoted))))
+	if len(tables) == 0 {
+		connector.Topics = []string{catalog.NoTables}
+	}
+	o.Description = shorten(o.Description+list(connector.Topics), maxDescription)
+}
