@@ -36,6 +36,8 @@ type Spec struct {
 	SQL *planv1.Operator
 	// Recomputing is set when the source of a SQL job is opened for reading.
 	Recomputing Recomputing
+	// Serves is set for the source of a job whose views their database declares.
+	Serves bool
 }
 
 // Recomputing limits the work that the recomputed views of a SQL job cause in their database.

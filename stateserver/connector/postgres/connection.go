@@ -2,8 +2,10 @@ package postgres
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"regexp"
 	"strings"
 	"time"
 
@@ -11,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // connection is one database session. Unless it is direct, no session state is kept between transactions, so it also works through a
@@ -25,6 +28,11 @@ type connection struct {
 	refused []string
 	// `prepared` has the names of prepared statements by their text. It is nil unless the session is known to be direct.
 	prepared map[string]string
+	// lockTimeout replaces the usual waits for locks, unless it is empty. It is an SQL constant.
+	lockTimeout string
+	// `serves` is set for a served job, whose own tables are in the schema holdfast. Other users may create objects there, so that schema is
+	// not in the search path, and `query` adds it to the tables' names.
+	serves bool
 }
 
 // `connect` logs in with the current values of the secrets.
@@ -33,11 +41,15 @@ func connect(ctx context.Context, c config, env *connector.Env) (*connection, er
 	if err != nil {
 		return nil, err
 	}
+	serves := c.gate.GetDeclared()
+	if serves {
+		pc.RuntimeParams["search_path"] = pgdeclare.SafePath
+	}
 	pg, err := pgconn.ConnectConfig(ctx, pc)
 	if err != nil {
 		return nil, err
 	}
-	return &connection{pg: pg, user: c.user, timeout: c.Timeout}, nil
+	return &connection{pg: pg, user: c.user, timeout: c.Timeout, serves: serves}, nil
 }
 
 // checkDirect finds out whether a pooler stands between the connection and the server. A pooler makes up the id of the process.
@@ -67,7 +79,7 @@ func (c *connection) exec(ctx context.Context, sql string) error {
 
 // alter runs DDL in a transaction. It waits only briefly for a lock, because all later users of the table queue behind it.
 func (c *connection) alter(ctx context.Context, sql string) error {
-	return c.exec(ctx, "SET LOCAL lock_timeout = '2s'; "+sql+"; SET LOCAL lock_timeout = DEFAULT")
+	return c.exec(ctx, fmt.Sprintf("SET LOCAL lock_timeout = %s; %s; SET LOCAL lock_timeout = %s", cmp.Or(c.lockTimeout, "'2s'"), sql, cmp.Or(c.lockTimeout, "DEFAULT")))
 }
 
 // `holds` reports whether a condition is true.
@@ -84,18 +96,28 @@ func (c *connection) query(ctx context.Context, sql string, args ...string) *pgc
 		params[i] = []byte(arg)
 	}
 	if !c.isDirect() || len(args) == 0 {
-		return c.run(ctx, sql, params, pgtype.TextFormatCode)
+		return c.run(ctx, c.qualified(sql), params, pgtype.TextFormatCode)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
 	if c.prepared[sql] == "" {
 		name := fmt.Sprint("holdfast_", len(c.prepared))
-		if _, err := c.pg.Prepare(ctx, name, sql, nil); err != nil {
+		if _, err := c.pg.Prepare(ctx, name, c.qualified(sql), nil); err != nil {
 			return &pgconn.Result{Err: err}
 		}
 		c.prepared[sql] = name
 	}
 	return c.pg.ExecPrepared(ctx, c.prepared[sql], params, nil, nil).Read()
+}
+
+var ownTableName = regexp.MustCompile(`\bholdfast_(markers|owners|targets|progress|backlog|identities)\b`)
+
+// qualified takes a statement of this package, which has no text of a user.
+func (c *connection) qualified(sql string) string {
+	if !c.serves {
+		return sql
+	}
+	return ownTableName.ReplaceAllString(sql, "holdfast.$0")
 }
 
 func (c *connection) run(ctx context.Context, sql string, params [][]byte, format int16) *pgconn.Result {

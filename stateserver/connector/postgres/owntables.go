@@ -45,6 +45,9 @@ func (t ownTable) ensureUsable(ctx context.Context, db *connection) error {
 
 // ensure creates the table if it is missing, or if only another user has one.
 func (t ownTable) ensure(ctx context.Context, db *connection) error {
+	if db.serves { // the job's leader installs them
+		return &publish.Problem{Transient: true, Prompt: true, Message: fmt.Sprintf("the table holdfast.%s is missing, or the user may not use it", t.name)}
+	}
 	const suffices = "to_regclass($1) IS NOT NULL AND (has_any_column_privilege(to_regclass($1), 'INSERT') OR NOT " + mayCreate + ")"
 	if ok, err := db.holds(ctx, suffices, t.name); ok || err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/settings"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -32,7 +33,8 @@ type config struct {
 	Settings
 	Database
 	table string
-	// `results` has the tables of a SQL job. It is nil for a program.
+	// `gate` is nil for a program. `results` has its tables.
+	gate    *planv1.Gate
 	results []*result
 }
 
@@ -41,7 +43,8 @@ func parse(spec connector.Spec) (c config, err error) {
 		return c, err
 	}
 	if spec.SQL != nil {
-		if c.results, err = resultsOf(spec.SQL.GetGate()); err != nil {
+		c.gate = spec.SQL.GetGate()
+		if c.results, err = resultsOf(c.gate); err != nil {
 			return c, err
 		}
 		spec = withFirstResult(spec)
@@ -98,13 +101,13 @@ func (Sink) Open(_ context.Context, a connector.Assignment, spec connector.Spec,
 // Probe implements [connector.Prober].
 func (Sink) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) error {
 	c, err := parse(spec)
-	if err != nil {
+	if err != nil || c.gate.GetDeclared() {
 		return err
 	}
 	db, err := connect(ctx, c, env)
 	if err == nil {
 		defer db.close()
-		if c.results != nil {
+		if c.gate != nil {
 			err = probeResults(ctx, db, c, spec.Owner.JobName)
 		} else if _, err = describe(ctx, db, c); err == nil {
 			err = markers.ensure(ctx, db)
@@ -119,7 +122,7 @@ func (Sink) Probe(ctx context.Context, spec connector.Spec, env *connector.Env) 
 // Appends implements [connector.Appender].
 func (Sink) Appends(ctx context.Context, spec connector.Spec, env *connector.Env) bool {
 	c, err := parse(spec)
-	if err != nil || len(c.Key) > 0 || c.results != nil {
+	if err != nil || len(c.Key) > 0 || c.gate != nil {
 		return false
 	}
 	db, err := connect(ctx, c, env)

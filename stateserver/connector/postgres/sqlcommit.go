@@ -30,8 +30,11 @@ var (
 
 // sqlCommit writes the releases of a SQL job in the transaction of one commit (rule K24).
 type sqlCommit struct {
-	to  *target
-	out *publish.Output
+	to      *target
+	out     *publish.Output
+	records recordSource
+	// `builds` is indexed by result, and is nil unless the results have tokens of their own.
+	builds []*build
 	// `writers` is indexed by result. An element is nil until that result has a record.
 	writers []*resultWriter
 	// `replacements` has the views whose writers fill a staging table, by result.
@@ -55,26 +58,61 @@ type sqlCommit struct {
 	lastly string
 }
 
-// writeResults writes the output as it comes. If that order fails where another one may succeed, it tries again with the deletes first.
+// A recordSource passes records on in order, as often as it is called.
+type recordSource func(context.Context, func(*tuple.Record) error) error
+
+// eachRecord calls `use` with every record of a gate's output, even a discarded one.
+func eachRecord(ctx context.Context, out *publish.Output, results int, use func(*tuple.Record) error) error {
+	var r tuple.Record
+	return out.Batches(ctx, results, func(b publish.Batch) error {
+		b.Discarded = nil
+		for row := range b.Rows {
+			if r.Decode(row.Value) != nil || r.Table >= results {
+				return errMisfitRecord
+			}
+			if err := use(&r); err != nil {
+				return err
+			}
+		}
+		return ctx.Err()
+	})
+}
+
 func writeResults(ctx context.Context, to *target, out *publish.Output) error {
 	if err := cmp.Or(to.db.exec(ctx, resultSettings), publish.At(ctx, crashpoint.Producing)); err != nil {
 		return err
 	}
-	seals, created, err := to.checkTables(ctx)
-	if err == nil {
-		err = to.db.exec(ctx, "SAVEPOINT results")
+	if to.gate.GetSeries() != "" {
+		return writeBuilds(ctx, to, out)
 	}
+	records := func(ctx context.Context, use func(*tuple.Record) error) error {
+		return eachRecord(ctx, out, len(to.results), use)
+	}
+	c, err := writeTables(ctx, sqlCommit{to: to, out: out, records: records})
 	if err != nil {
 		return err
 	}
-	err = (&sqlCommit{to: to, out: out, seals: seals, views: maps.Clone(created)}).write(ctx)
-	if !errors.Is(err, errNeedsOrder) && !hasCode(err, "23505", "23P01", foreignKeyViolation) {
-		return err
+	return c.writePositions(ctx)
+}
+
+// writeTables writes the records as they come. If that order fails where another one may succeed, it tries again with the deletes first.
+func writeTables(ctx context.Context, c sqlCommit) (_ *sqlCommit, err error) {
+	if c.seals, c.views, err = c.to.checkTables(ctx); err == nil {
+		err = c.to.db.exec(ctx, "SAVEPOINT results")
 	}
-	if err := to.db.exec(ctx, "ROLLBACK TO results"); err != nil {
-		return err
+	if err != nil {
+		return nil, err
 	}
-	return (&sqlCommit{to: to, out: out, seals: seals, views: created, deletesFirst: true}).write(ctx)
+	first := c
+	first.views = maps.Clone(c.views)
+	if err = first.write(ctx); !errors.Is(err, errNeedsOrder) && !hasCode(err, "23505", "23P01", foreignKeyViolation) {
+		return &first, err
+	}
+	if err := c.to.db.exec(ctx, "ROLLBACK TO results"); err != nil {
+		return nil, err
+	}
+	c.deletesFirst = true
+	return &c, c.write(ctx)
 }
 
 func (t *target) checkTables(ctx context.Context) (seals *sealing, created map[string]viewRow, err error) {
@@ -102,7 +140,7 @@ func (c *sqlCommit) write(ctx context.Context) error {
 		err = c.flush(ctx)
 	}
 	if err == nil && c.views != nil {
-		err = c.to.storeToken(ctx, c.token)
+		err = c.storeTokens(ctx)
 	}
 	if err != nil {
 		return err
@@ -118,14 +156,26 @@ func (c *sqlCommit) write(ctx context.Context) error {
 		}
 	}
 	c.to.pace.wrote(hasRows, len(c.positions))
-	if err := c.seals.finish(ctx); err != nil {
-		return err
+	return c.seals.finish(ctx)
+}
+
+// storeTokens records the release that the tables of the job's views now have.
+func (c *sqlCommit) storeTokens(ctx context.Context) error {
+	if c.builds != nil {
+		return c.claimForBuilds(ctx)
 	}
-	return c.writePositions(ctx)
+	tokens := map[string]string{}
+	for _, r := range c.to.results {
+		tokens[r.planned] = c.token
+	}
+	return c.to.storeTokens(ctx, tokens)
 }
 
 // follow checks that a release continues the one that each view has (rule K25). `pair` has the tokens of the previous release and of this one.
 func (c *sqlCommit) follow(pair []tuple.Field) error {
+	if c.builds != nil {
+		return nil
+	}
 	if len(pair) != 2 {
 		return errMisfitRecord
 	}
@@ -134,8 +184,9 @@ func (c *sqlCommit) follow(pair []tuple.Field) error {
 	}
 	c.token = string(pair[1].Text)
 	if string(pair[0].Text) == noRelease {
-		c.seals.first = true
-		clear(c.seals.doubts)
+		for i := range c.to.results {
+			c.seals.renew(i)
+		}
 	}
 	for _, r := range c.to.results {
 		switch stored := c.views[r.planned]; {
@@ -143,8 +194,7 @@ func (c *sqlCommit) follow(pair []tuple.Field) error {
 		case !stored.exists:
 			return r.lostProblem()
 		case stored.token != string(pair[0].Text):
-			return divergence("%s does not hold the result that this job last wrote: the job or the database has gone back to an older state, "+
-				"or another job of the same name has rebuilt the table; run `holdfast sql --rebuild`", r.name)
+			return r.divergence()
 		default:
 			c.views[r.planned] = viewRow{token: c.token, exists: true}
 		}
@@ -152,29 +202,25 @@ func (c *sqlCommit) follow(pair []tuple.Field) error {
 	return nil
 }
 
+func (r *result) divergence() error {
+	return divergence("%s does not hold the result that this job last wrote: the job or the database has gone back to an older state, "+
+		"or another job of the same name has rebuilt the table; run `holdfast sql --rebuild`", r.name)
+}
+
 func (r *result) lostProblem() error {
 	return publish.Problemf("the table that Holdfast created as %s was dropped; run the job's `holdfast sql` command again to create the dropped table, "+
 		"or end the job with `holdfast sql --remove`", r.name)
 }
 
-// `each` calls f with every record, even a discarded one, and with the number of its release. It returns the last of those numbers.
+// `each` calls f with every record, and with the number of its release. It returns the last of those numbers.
 func (c *sqlCommit) each(ctx context.Context, f func(r *tuple.Record, release int) error) (release int, _ error) {
-	var r tuple.Record
-	err := c.out.Batches(ctx, len(c.writers), func(b publish.Batch) error {
-		b.Discarded = nil
-		for row := range b.Rows {
-			wasOpen := r.Op == tuple.Open
-			if r.Decode(row.Value) != nil || r.Table >= len(c.writers) {
-				return errMisfitRecord
-			}
-			if wasOpen && r.Op != tuple.Open {
-				release++
-			}
-			if err := f(&r, release); err != nil {
-				return err
-			}
+	wasOpen := false
+	err := c.records(ctx, func(r *tuple.Record) error {
+		if wasOpen && r.Op != tuple.Open {
+			release++
 		}
-		return ctx.Err()
+		wasOpen = r.Op == tuple.Open
+		return f(r, release)
 	})
 	return release, err
 }
@@ -218,7 +264,8 @@ func (c *sqlCommit) take(ctx context.Context, r *tuple.Record) error {
 }
 
 func (c *sqlCommit) writerOf(ctx context.Context, index int) (_ *resultWriter, err error) {
-	if r := c.to.results[index]; c.writers[index] == nil {
+	c.to.writing = c.to.results[index]
+	if r := c.to.writing; c.writers[index] == nil {
 		if r.owned && !c.views[r.planned].exists {
 			return nil, r.lostProblem()
 		}
@@ -252,6 +299,8 @@ func (c *sqlCommit) clear(ctx context.Context, index int) error {
 	if !r.owned {
 		return errMisfitRecord
 	}
+	c.to.writing = r
+	c.seals.renew(index)
 	hasRows, err := c.prepareView(ctx, r)
 	if err != nil {
 		return err
@@ -274,14 +323,7 @@ func (c *sqlCommit) endRelease(ctx context.Context, r *tuple.Record) error {
 	if err := c.follow(r.Old); err != nil {
 		return err
 	}
-	source := ""
-	if len(r.New) > 0 {
-		source = string(r.New[0].Text)
-	}
-	c.positions[source] = r.Text
-	if len(r.New) > 1 {
-		c.now = string(r.New[1].Text)
-	}
+	c.now = cmp.Or(notePosition(c.positions, r), c.now)
 	folds := !c.deletesFirst
 	for _, w := range c.writers {
 		if w != nil {
@@ -298,15 +340,30 @@ func (c *sqlCommit) endRelease(ctx context.Context, r *tuple.Record) error {
 	return c.replace(ctx)
 }
 
+// notePosition adds the position in an Open to those of the sources. It returns the value of now(), or "".
+func notePosition(positions map[string]string, r *tuple.Record) (now string) {
+	source := ""
+	if len(r.New) > 0 {
+		source = string(r.New[0].Text)
+	}
+	positions[source] = r.Text
+	if len(r.New) > 1 {
+		now = string(r.New[1].Text)
+	}
+	return now
+}
+
 // replace applies the staged results to their views, in the order of `flush`.
 func (c *sqlCommit) replace(ctx context.Context) error {
 	staged := slices.Sorted(maps.Keys(c.replacements))
 	for _, i := range slices.Backward(staged) {
+		c.to.writing = c.to.results[i]
 		if err := c.replacements[i].deleteRows(ctx, c.deletesFirst); err != nil {
 			return err
 		}
 	}
 	for _, i := range staged {
+		c.to.writing = c.to.results[i]
 		if err := c.replacements[i].writeRows(ctx); err != nil {
 			return err
 		}
@@ -321,11 +378,13 @@ func (c *sqlCommit) flush(ctx context.Context) error {
 	c.waiting = 0
 	used := slices.DeleteFunc(slices.Clone(c.writers), func(w *resultWriter) bool { return w == nil })
 	for _, w := range slices.Backward(used) {
+		c.to.writing = w.result
 		if err := w.flushDeletes(ctx); err != nil {
 			return err
 		}
 	}
 	for _, w := range used {
+		c.to.writing = w.result
 		if err := w.flushWrites(ctx); err != nil {
 			return err
 		}

@@ -91,6 +91,8 @@ func forgetJob(ctx context.Context, db *connection, job, sink string) error {
 		condition, arg string
 	}{
 		{positions, "job = $1", job},
+		{backlog, "build IN (SELECT build FROM holdfast_progress WHERE job = $1)", job},
+		{progress, "job = $1", job},
 		{enumLabels, "job = $1", job},
 		{markers, "sink IN (SELECT sink FROM holdfast_markers WHERE sink = $1 FOR UPDATE SKIP LOCKED)", sink},
 	} {

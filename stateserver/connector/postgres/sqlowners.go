@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -107,6 +108,9 @@ func locateViews(ctx context.Context, db *connection, results []*result, lock st
 			byName[string(row[0])].name = string(row[4])
 		}
 	}
+	for _, r := range results { // a view may have two builds
+		r.name = cmp.Or(byName[r.planned], r).name
+	}
 	return all, found.Err
 }
 
@@ -118,14 +122,11 @@ func (t *target) lockViews(ctx context.Context) (map[string]viewRow, error) {
 	return locateViews(ctx, t.db, t.results, "FOR UPDATE")
 }
 
-// storeToken records the release that the tables of the job's views now have.
-func (t *target) storeToken(ctx context.Context, token string) error {
-	var names []string
-	for _, r := range t.results {
-		names = append(names, r.planned)
-	}
-	return t.db.query(ctx, "UPDATE holdfast_views SET token = $1, sink = $2 WHERE job = $3 AND $4::jsonb ? name AND (token, sink) IS DISTINCT FROM ($1, $2)",
-		token, t.SinkID, t.JobName, jsonOf(names)).Err
+// storeTokens sets the tokens of some views, which it takes by their planned names.
+func (t *target) storeTokens(ctx context.Context, tokens map[string]string) error {
+	const sql = `UPDATE holdfast_views SET token = value, sink = $2 FROM json_each_text($1)
+		WHERE job = $3 AND name = key AND (token, sink) IS DISTINCT FROM (value, $2)`
+	return t.db.query(ctx, sql, jsonOf(tokens), t.SinkID, t.JobName).Err
 }
 
 // `claim` records that the job has created a table, and forgets any earlier name of that table.

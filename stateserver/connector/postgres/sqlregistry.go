@@ -56,19 +56,25 @@ type Owner struct {
 	Results []*planv1.Result
 	// Slots has the names of the job's own replication slots, with which the names of its publications begin.
 	Slots []string
+	// Serves is set for a served job. Lag is how far its views are behind, unless they have a position of their own.
+	Serves bool
+	Lag    time.Duration
 }
 
 // Registry is a connection to a database's record of the jobs that write to it. It is not safe for concurrent use.
 type Registry struct {
 	config
-	db    *connection
-	owner Owner
+	db *connection
+	// `migrated` is set once the schema of a served job is known to be that of this release.
+	migrated bool
+	owner    Owner
 }
 
 // OpenRegistry connects with the properties of the connector.
 func OpenRegistry(ctx context.Context, properties map[string]string, env *connector.Env, owner Owner) (_ *Registry, err error) {
 	r := &Registry{owner: owner}
 	r.Timeout = catalogTimeout
+	r.gate = &planv1.Gate{Declared: owner.Serves}
 	if err := settings.Pick(properties, &r.Login); err != nil {
 		return nil, err
 	}
@@ -104,6 +110,9 @@ func (r *Registry) begin(ctx context.Context) error {
 var ErrNoRegistry = errors.New("the database cannot show the job's status")
 
 func (r *Registry) install(ctx context.Context) error {
+	if r.owner.Serves { // Attend does that, outside a transaction
+		return nil
+	}
 	err := targets.ensureUsable(ctx, r.db)
 	if err == nil {
 		err = owners.ensureUsable(ctx, r.db)
@@ -127,6 +136,9 @@ const withOwner = "WITH me AS (SELECT * FROM json_to_record($1) AS me (cluster t
 func (r *Registry) parameters(args []string) []string {
 	names, views := []string{}, []string{}
 	for _, result := range r.owner.Results {
+		if result.GetBuild().GetReplaces() != "" { // an earlier result has the same name
+			continue
+		}
 		names = append(names, QualifiedName(result.Schema, result.Name))
 		if result.Owned {
 			views = append(views, names[len(names)-1])

@@ -5,6 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // Findings is what the leader of a job learns from a database.
@@ -22,8 +26,8 @@ func (f *Findings) Add(other Findings) {
 	*f = Findings{cmp.Or(f.Rival, other.Rival), append(f.Doubts, other.Doubts...), f.Restoring || other.Restoring}
 }
 
-// attendQuery shows the time in the name of the session, which costs no write.
-const attendQuery = `SELECT set_config('application_name', concat('holdfast owner ', ` + clusterJob + `, ' ', date_part('epoch', now())::int8), NOT $2::bool),
+// attendQuery shows the lag and the time in the name of the session, which costs no write.
+const attendQuery = `SELECT set_config('application_name', concat('holdfast owner ', ` + clusterJob + `, ' ', $3::int, ' ', date_part('epoch', now())::int8), NOT $2::bool),
 	` + IsRestoring + ` AS restoring,
 	has_table_privilege(to_regclass('holdfast_owners'), 'UPDATE') AND has_table_privilege(to_regclass('holdfast_targets'), 'SELECT') AS installed FROM me`
 
@@ -41,8 +45,14 @@ func (r *Registry) Attend(ctx context.Context, runs func() bool) (Findings, erro
 		Installed, Owns, Succeeds bool
 		Omitted                   []string
 	}
-	if err := r.get(ctx, &f, attendQuery, fmt.Sprint(r.db.isDirect())); err != nil || f.Restoring && !f.Installed {
+	if err := r.get(ctx, &f, attendQuery, fmt.Sprint(r.db.isDirect()), fmt.Sprint(min(r.owner.Lag.Milliseconds(), math.MaxInt32))); err != nil || f.Restoring && !f.Installed {
 		return f.Findings, err
+	}
+	if r.owner.Serves && !f.Restoring && (!f.Installed || !r.migrated) {
+		if err := pgdeclare.Install(ctx, r.db.pg); err != nil {
+			return f.Findings, err
+		}
+		r.migrated = true
 	}
 	if f.Installed {
 		if err := r.get(ctx, &f, standingQuery); err != nil || f.Restoring {
@@ -76,14 +86,17 @@ func (r *Registry) Attend(ctx context.Context, runs func() bool) (Findings, erro
 
 // Report stores the state of the job's results, if it has changed. A pooler hides the name of a session, so a job behind one renews a lease.
 // During a change of ownership Report does nothing, because that change locks the same rows in another order.
-func (r *Registry) Report(ctx context.Context, state, cause string) error {
-	return r.change(ctx, `UPDATE holdfast_owners o SET state = $2, error = nullif($3, ''), since = CASE state WHEN $2 THEN since ELSE now() END,
-			lease = CASE WHEN pooled THEN now() + interval '30 s' END
-		FROM me, (SELECT NOT $4::bool AS pooled, set_config('synchronous_commit', 'off', true),
-			pg_try_advisory_xact_lock_shared($5) AS unlocked) session
-		WHERE unlocked AND (o.cluster, o.job) = (me.cluster, me.job) AND o.name = ANY (me.names) AND `+inCharge+` AND ((state, coalesce(error, '')) <> ($2, $3)
+// `views` has the results with a state of their own, by their quoted names.
+func (r *Registry) Report(ctx context.Context, state, cause string, views map[string]*holdfastv1.ViewStatus) error {
+	return r.change(ctx, `UPDATE holdfast_owners o SET state = news.state, error = nullif(cause, ''),
+			since = CASE o.state WHEN news.state THEN since ELSE now() END, lease = CASE WHEN pooled THEN now() + interval '30 s' END
+		FROM me, (SELECT NOT $4::bool AS pooled, set_config('synchronous_commit', 'off', true), pg_try_advisory_xact_lock_shared($5) AS unlocked) session,
+			LATERAL (SELECT name, coalesce($6::jsonb -> name ->> 'state', $2) AS state,
+				coalesce(CASE WHEN $6 ? name THEN $6 -> name ->> 'cause' ELSE $3 END, '') AS cause FROM unnest(me.names) name) news
+		WHERE unlocked AND (o.cluster, o.job, o.name) = (me.cluster, me.job, news.name) AND `+inCharge+`
+			AND ((o.state, coalesce(error, '')) <> (news.state, cause)
 			OR CASE WHEN pooled THEN coalesce(lease < now() + interval '15 s', true) ELSE lease IS NOT NULL END)`,
-		state, cause, fmt.Sprint(r.db.isDirect()), fmt.Sprint(int64(registryLock)))
+		state, cause, fmt.Sprint(r.db.isDirect()), fmt.Sprint(int64(registryLock)), jsonOf(views))
 }
 
 // Blockers returns the server's processes whose locks keep the commit of a sink waiting.

@@ -48,7 +48,8 @@ func resultsOf(gate *planv1.Gate) (all []*result, _ error) {
 			r.columns = append(r.columns, &planv1.Column{Name: r.surrogate, Type: &planv1.Type{Kind: planv1.Kind_KIND_BYTEA}})
 			r.key = []string{r.surrogate}
 		}
-		if slices.Contains([]string{markers.name, views.name, positions.name, enumLabels.name, rejected.name, provisional.name, targets.name, owners.name}, planned.Name) {
+		own := []ownTable{markers, views, positions, enumLabels, rejected, provisional, targets, owners, progress, backlog}
+		if !gate.Declared && slices.ContainsFunc(own, func(t ownTable) bool { return t.name == planned.Name }) {
 			return nil, fmt.Errorf("%s is the name of one of Holdfast's own tables; choose another name", planned.Name)
 		}
 		if strings.ContainsRune(r.name, 0) || slices.ContainsFunc(r.columns, func(c *planv1.Column) bool { return strings.ContainsRune(c.Name, 0) }) {
@@ -109,6 +110,9 @@ func probeResults(ctx context.Context, db *connection, c config, job string) err
 		return err
 	}
 	own := []ownTable{markers, positions}
+	if c.gate.GetSeries() != "" {
+		own = append(own, progress, backlog)
+	}
 	for _, r := range c.results {
 		var err error
 		if r.owned {

@@ -140,12 +140,18 @@ type sealing struct {
 	// `stored` has the seals by the planned names of the tables. It is nil if the user may not keep seals.
 	stored map[string]seal
 	doubts []string
-	// `first` is set if the commit has the job's first release, which ends all earlier doubts.
-	first bool
+	// `first` marks the results whose first release the commit has.
+	first []bool
+}
+
+// renew notes a first release, which ends all earlier doubts.
+func (s *sealing) renew(result int) {
+	s.first[result] = true
+	s.doubts[result] = ""
 }
 
 func (t *target) checkSeals(ctx context.Context) (s *sealing, err error) {
-	s = &sealing{to: t, doubts: make([]string, len(t.results))}
+	s = &sealing{to: t, doubts: make([]string, len(t.results)), first: make([]bool, len(t.results))}
 	if err := s.load(ctx); err != nil {
 		return nil, err
 	}
@@ -210,7 +216,7 @@ func (s *sealing) finish(ctx context.Context) (err error) {
 		return nil
 	}
 	now := s.found
-	if s.first || slices.ContainsFunc(now, func(i inspection) bool { return i.exposed() || i.Unlogged }) {
+	if slices.Contains(s.first, true) || slices.ContainsFunc(now, func(i inspection) bool { return i.exposed() || i.Unlogged }) {
 		if err := s.guardViews(ctx); err != nil {
 			return err
 		}
@@ -219,11 +225,11 @@ func (s *sealing) finish(ctx context.Context) (err error) {
 		}
 	}
 	edits := map[uint32]int64{}
-	for i, r := range s.to.results {
+	for i := range s.to.results {
 		if was := s.found[i]; now[i].exposed() && was.exposed() && s.to.db.isDirect() { // a pooler's other sessions have pending counts too
 			edits[now[i].OID] = max(s.to.db.edits[was.OID], was.Edits+was.Pending) + now[i].Pending - was.Pending
 		}
-		if err := s.store(ctx, r, now[i], s.doubts[i]); err != nil {
+		if err := s.store(ctx, i, now[i]); err != nil {
 			return err
 		}
 	}
@@ -243,9 +249,11 @@ func (s *sealing) guardViews(ctx context.Context) error {
 	return nil
 }
 
-func (s *sealing) store(ctx context.Context, r *result, now inspection, doubt string) error {
+func (s *sealing) store(ctx context.Context, index int, now inspection) error {
+	r, doubt := s.to.results[index], s.doubts[index]
+	s.to.writing = r
 	was, text := s.stored[r.planned], jsonOf(now.seal)
-	if doubt == "" && !s.first && text == jsonOf(was) {
+	if doubt == "" && !s.first[index] && text == jsonOf(was) {
 		return nil
 	}
 	if !maps.Equal(was.Columns, now.Columns) { // a missing column must not wait for the next row to be noticed
@@ -258,5 +266,5 @@ func (s *sealing) store(ctx context.Context, r *result, now inspection, doubt st
 	}
 	return s.to.db.query(ctx, `INSERT INTO holdfast_targets AS t (job, name, relation, seal, doubt) VALUES ($1, $2, $3, $4, nullif($5, ''))
 		ON CONFLICT (job, name) DO UPDATE SET relation = excluded.relation, seal = excluded.seal, doubt = coalesce(CASE WHEN NOT $6 THEN t.doubt END, excluded.doubt)`,
-		s.to.JobName, r.planned, fmt.Sprint(now.OID), text, doubt, fmt.Sprint(s.first)).Err
+		s.to.JobName, r.planned, fmt.Sprint(now.OID), text, doubt, fmt.Sprint(s.first[index])).Err
 }

@@ -36,6 +36,8 @@ type target struct {
 	// waitingSince is when the current commit first waited for another sink, or zero.
 	waitingSince time.Time
 	pace         pace
+	// `writing` is the result of a SQL job that the last statement was about, or nil.
+	writing *result
 }
 
 // Marker implements [publish.Target].
@@ -45,7 +47,7 @@ func (t *target) Marker(ctx context.Context, _ publish.Sequence) (f publish.Foun
 	}
 	if t.db == nil {
 		t.db, err = connect(ctx, t.config, t.env)
-		if err == nil && t.results != nil {
+		if err == nil && t.gate != nil {
 			err = t.db.checkDirect(ctx)
 		}
 	}
@@ -60,7 +62,7 @@ func (t *target) Due(waiting []publish.Unit, urgent bool) (int, time.Duration) {
 	if wait := t.pace.delay(waiting); wait > 0 && !urgent {
 		return 0, wait
 	}
-	if t.results != nil {
+	if t.gate != nil {
 		return min(publish.Fitting(waiting, commitBytes), mostReleases), 0
 	}
 	if len(t.Key) > 0 {

@@ -53,7 +53,7 @@ type writer struct {
 }
 
 func write(ctx context.Context, to *target, out *publish.Output, l *ledger) error {
-	if to.results != nil {
+	if to.gate != nil {
 		return writeResults(ctx, to, out)
 	}
 	if err := to.db.exec(ctx, "SET LOCAL lock_timeout = DEFAULT; SET LOCAL jit = off"); err != nil {

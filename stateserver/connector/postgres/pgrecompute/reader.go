@@ -45,6 +45,8 @@ type page struct {
 	records [][]byte
 	// `position` is empty unless that status is Open.
 	position string
+	// A separate source gets the status of each view instead of that record.
+	statuses []Status
 }
 
 // reader passes on the pages of its worker.
@@ -54,7 +56,7 @@ type reader struct {
 	// `watcher` is nil if no table is watched.
 	watcher *watcher
 
-	// `rest` is what remains of the current page. `position` is that of the records so far, or empty.
+	// `rest` has the unsent records of the current page. `position` says how far the sent results reach, and is empty inside a page.
 	rest     page
 	position string
 	offset   int64
@@ -170,7 +172,7 @@ func (r *reader) Close() error {
 type watcher struct {
 	changes  Changes
 	schedule *schedule
-	// mu guards `state`, which is that of `changes` after its last poll.
+	// mu guards `state`, a copy of the state that `changes` had after its last poll.
 	mu    sync.Mutex
 	state [][]byte
 }

@@ -49,8 +49,11 @@ type result struct {
 }
 
 func newResult(plan *planv1.Source, index int, memory *budget.Buffer) *result {
-	all := plan.Recomputation
-	q := all.Queries[index]
+	all, place := plan.Relations[index].Recomputation, 0
+	if all == nil {
+		all, place = plan.Recomputation, index
+	}
+	q := all.Queries[place]
 	r := &result{index: index, relation: plan.Relations[index], periodic: q.Periodic != "", memory: memory}
 	r.query = catalog.Query{Text: q.Text, Settings: all.Settings}
 	for _, c := range r.columns() {

@@ -25,8 +25,9 @@ const (
 // view is a recomputed view, as far as the schedule is concerned.
 type view struct {
 	*planv1.Query
-	index int
-	name  string
+	// `index` is the view's place in the schedule, and `relation` its place in the source.
+	index, relation int
+	name            string
 	// The emitted result has all commits up to `position`, which is 0 while that result is incomplete.
 	position pglogrepl.LSN
 	// `due` is when the next computation should begin, and `began` when the last one did. `stale` is set if an input has changed since.
@@ -36,6 +37,8 @@ type view struct {
 	owed time.Time
 	// `failure` is the error of the query, or empty.
 	failure string
+	// `outdated` says why an independent view needs a new plan, or is empty.
+	outdated string
 }
 
 // schedule decides when each view is recomputed, and up to which position the results hold (rules Q72 and Q73).
@@ -61,7 +64,7 @@ type schedule struct {
 func newSchedule(cfg Config, restored pglogrepl.LSN) *schedule {
 	s := &schedule{interval: cfg.Interval, share: cfg.Share, changed: make([]bool, len(cfg.Plan.Recomputation.Watched))}
 	for i, q := range cfg.Plan.Recomputation.Queries {
-		s.views = append(s.views, &view{Query: q, index: i, name: cfg.Plan.Relations[i].Name, position: restored, due: time.Now(), stale: true})
+		s.views = append(s.views, &view{Query: q, index: i, relation: i, name: cfg.Plan.Relations[i].Name, position: restored, due: time.Now(), stale: true})
 	}
 	return s
 }
@@ -126,7 +129,7 @@ func (s *schedule) begin(now time.Time) *view {
 	for _, v := range s.views {
 		isUnwatched := v.Periodic == "" && (s.watched == 0 || s.hold != "")
 		rests := !v.began.IsZero() && now.Before(s.rested) || now.Sub(v.began) < leastPause
-		if !isUnwatched && !rests && !now.Before(v.due) && (s.running == nil || v.due.Before(s.running.due)) {
+		if !isUnwatched && v.outdated == "" && !rests && !now.Before(v.due) && (s.running == nil || v.due.Before(s.running.due)) {
 			s.running = v
 		}
 	}
@@ -153,8 +156,8 @@ type outcome struct {
 	flushed pglogrepl.LSN
 	// `partial` is set if some differences have been emitted before the end of the result.
 	partial bool
-	// At most one is set: an error of the query, or something else that has kept it from running.
-	failure, obstacle string
+	// At most one is set: an error of the query, something else that has kept it from running, or why it needs a new plan.
+	failure, obstacle, outdated string
 }
 
 // end ends the computation that has begun.
@@ -169,6 +172,8 @@ func (s *schedule) end(o outcome, now time.Time) {
 		v.position = 0
 	}
 	switch {
+	case o.outdated != "":
+		v.outdated = o.outdated
 	case o.obstacle != "":
 		v.invalidate(now)
 	case o.failure != "":
@@ -219,7 +224,7 @@ func (s *schedule) lateness(now time.Time) string {
 	defer s.mu.Unlock()
 	for _, v := range s.views {
 		switch {
-		case now.Sub(cmp.Or(v.owed, v.due)) <= lateAfter:
+		case v.outdated != "" || now.Sub(cmp.Or(v.owed, v.due)) <= lateAfter:
 		case s.obstacle != "":
 			return s.obstacle
 		case s.running != nil:

@@ -37,13 +37,15 @@ type worker struct {
 	records [][]byte
 	size    int
 	sent    string
+	// sentStatuses takes the place of `sent` in a separate source.
+	sentStatuses []Status
 }
 
 // run returns when ctx ends, or with an error that must stop the job.
 func (w *worker) run(ctx context.Context) error {
 	defer w.disconnect()
-	for i := range w.Plan.Relations {
-		w.results = append(w.results, newResult(w.Plan, i, budget.NewBuffer(ctx)))
+	for _, v := range w.schedule.views {
+		w.results = append(w.results, newResult(w.Plan, v.relation, budget.NewBuffer(ctx)))
 	}
 	for {
 		w.checkCatalog(ctx)
@@ -89,7 +91,8 @@ func (w *worker) disconnect() {
 func (w *worker) recompute(ctx context.Context, r *result) error {
 	c := &computation{worker: w, result: r}
 	err := c.run(ctx)
-	if errors.Is(err, source.ErrNeedsRepair) || errors.As(err, new(*budget.Excess)) {
+	needsPlan := errors.Is(err, source.ErrNeedsRepair) || errors.As(err, new(*budget.Excess))
+	if needsPlan && !w.Plan.Independent {
 		return err
 	}
 	if err != nil {
@@ -97,6 +100,10 @@ func (w *worker) recompute(ctx context.Context, r *result) error {
 		w.records = nil
 		w.size = 0
 		c.failure, c.obstacle = explain(err, r.relation.Name)
+	}
+	if needsPlan {
+		c.failure, c.obstacle = "", ""
+		c.outdated, _, _ = strings.Cut(err.Error(), "; the job cannot continue")
 	}
 	w.schedule.end(c.outcome, time.Now())
 	return ctx.Err()
@@ -118,6 +125,9 @@ func explain(err error, view string) (failure, obstacle string) {
 
 // send ends the page with a status. It does not repeat a status without records.
 func (w *worker) send(ctx context.Context, status tuple.Record) error {
+	if w.Plan.Separate {
+		return w.sendStatuses(ctx)
+	}
 	status.Text = strings.ToValidUTF8(status.Text, "?")
 	if len(w.records) == 0 && status.Text == w.sent {
 		return nil
@@ -126,9 +136,13 @@ func (w *worker) send(ctx context.Context, status tuple.Record) error {
 	if status.Op == tuple.Open {
 		p.position = status.Text
 	}
+	w.sent = status.Text
+	return w.sendPage(ctx, p)
+}
+
+func (w *worker) sendPage(ctx context.Context, p page) error {
 	w.records = nil
 	w.size = 0
-	w.sent = status.Text
 	select {
 	case w.pages <- p:
 		return nil

@@ -156,14 +156,17 @@ func (t *table) allowsFull() bool {
 
 // describeAll describes the source's tables, in the order of their names.
 func (c *config) describeAll(ctx context.Context, db *session) (all []*table, _ error) {
-	for _, name := range c.spec.Topics {
+	for _, name := range c.tableKeys {
 		t, err := c.rules.describe(ctx, db, name)
 		if err != nil {
 			return nil, err
 		}
 		for _, other := range all {
+			if c.separate() && t.OID == other.OID { // another copy
+				continue
+			}
 			if t.part(other.OID) != nil || other.part(t.OID) != nil {
-				return nil, needsUser("the source would read the rows of %s twice, also as %s; name only one of them", t.Name, other.Name)
+				return nil, t.plan.blame(needsUser("the source would read the rows of %s twice, also as %s; name only one of them", t.Name, other.Name))
 			}
 		}
 		all = append(all, t)

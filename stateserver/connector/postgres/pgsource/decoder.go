@@ -38,7 +38,7 @@ var errDiverged = errors.New("the log has changed")
 
 // decoder turns the messages of a stream into events. It skips the events before its starting position.
 type decoder struct {
-	tables    map[uint32]*followed
+	tables    map[uint32][]*followed
 	relations map[uint32]*pglogrepl.RelationMessage
 	// `named` is the relation that the preceding message has described, or 0.
 	named uint32
@@ -154,10 +154,19 @@ func (d *decoder) add(relation uint32, e event) error {
 	default:
 		d.at = position{d.current.Commit, d.current}
 	}
-	e.table = d.tables[relation]
-	if e.table == nil || d.current.Commit < d.at.Next {
+	if d.current.Commit < d.at.Next {
 		return nil
 	}
+	for _, e.table = range d.tables[relation] {
+		if err := d.addCopy(relation, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// addCopy appends an event for one copy of its table.
+func (d *decoder) addCopy(relation uint32, e event) error {
 	d.counts[e.table]++
 	e.relation, e.in, e.xid, e.count = d.relations[relation], d.current, d.xid, d.counts[e.table]
 	if e.table.CountOf == e.in.Commit && e.count <= e.table.Count {

@@ -38,7 +38,7 @@ const peekQuery = `SELECT count(*) AS messages FROM pg_logical_slot_peek_binary_
 
 // Drain implements [connector.SlotDrainer]. pg_upgrade refuses a slot that any commit follows, such as the job's own last one.
 func (Connector) Drain(ctx context.Context, spec connector.Spec, env *connector.Env, record func(string) error) error {
-	c, err := parse(spec, env)
+	c, err := parseForSlot(spec, env)
 	if err != nil || c.Slot != "" {
 		return err
 	}

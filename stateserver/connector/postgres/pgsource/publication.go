@@ -126,7 +126,7 @@ func (c *config) planPublication(ctx context.Context, db *session, s server, tab
 		if err := c.checkMember(t, m); err != nil {
 			return "", err
 		}
-		if !published {
+		if !published && !slices.Contains(missing, t.alone()) {
 			missing, may, unpublished = append(missing, t.alone()), may && t.Owned, t
 		}
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
 )
 
 const (
@@ -34,6 +35,8 @@ type reader struct {
 	*config
 	options  source.OpenOptions
 	consumer consumer
+	// `recomputed` is nil unless the source is separate.
+	recomputed *pgrecompute.Views
 
 	state         state
 	shapes        map[string]*shape
@@ -95,6 +98,9 @@ func newReader(c *config, options source.OpenOptions) (*reader, error) {
 	r.consumer = c.rules.newConsumer(r)
 	err := r.restore(options.State)
 	r.state.Offset = options.Splits[0].StartOffset
+	if c.separate() {
+		r.recomputed = pgrecompute.NewViews(c.recomputing(), r.state.Recomputed)
+	}
 	return r, err
 }
 
@@ -380,7 +386,7 @@ func (r *reader) Report() source.Report {
 // Listing implements [source.Lister]. Event time waits until all tables have been read.
 func (r *reader) Listing() source.Listing {
 	unread := func(name string) bool { return r.state.Tables[name] == nil || r.state.Tables[name].Reading != nil }
-	return source.Listing{Read: !r.bounded() && !slices.ContainsFunc(r.spec.Topics, unread)}
+	return source.Listing{Read: !r.bounded() && !slices.ContainsFunc(r.tableKeys, unread)}
 }
 
 // Positions implements [source.Reader].
@@ -424,6 +430,9 @@ func (r *reader) Close() error {
 		_ = r.closeAndAdvance(ctx) // the successor advances the slot too
 	}
 	r.disconnect()
+	if r.recomputed != nil {
+		r.recomputed.Close()
+	}
 	return nil
 }
 

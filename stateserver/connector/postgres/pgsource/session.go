@@ -10,6 +10,8 @@ import (
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // queryTimeout bounds a statement, so that a server that has vanished is noticed.
@@ -39,6 +41,9 @@ func (c *config) connectionConfig() (*pgconn.Config, error) {
 	pc.RuntimeParams["IntervalStyle"] = c.rules.intervalStyle()
 	pc.RuntimeParams["application_name"] = c.name
 	pc.RuntimeParams["idle_in_transaction_session_timeout"] = idleLimit
+	if c.spec.Serves {
+		pc.RuntimeParams["search_path"] = pgdeclare.SafePath
+	}
 	// The user may be read-only.
 	pc.ValidateConnect = pgconn.ValidateConnectTargetSessionAttrsPrimary
 	if c.bounded() { // a replica will do

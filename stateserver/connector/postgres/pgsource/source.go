@@ -1,4 +1,4 @@
-// Package pgsource reads PostgreSQL's tables and follows their changes through a replication slot (rules P1 to P21 of DESIGN.md).
+// Package pgsource reads PostgreSQL's tables and follows their changes through a replication slot (rules P1 to P23 of DESIGN.md).
 package pgsource
 
 import (
@@ -19,6 +19,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
 )
 
 // Settings are the properties of the source.
@@ -60,6 +61,8 @@ type config struct {
 	env      *connector.Env
 	database postgres.Database
 	rules    rules
+	// tableKeys has the names under which the state knows the tables. They are spec.Topics, except in a separate source.
+	tableKeys []string
 	// `fields` lists the fields of the program's row type. If the program declares none, takesAnyRow is set.
 	fields      rows.Columns
 	takesAnyRow bool
@@ -74,7 +77,7 @@ type config struct {
 var slotName = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
 
 func parse(spec connector.Spec, env *connector.Env) (_ *config, err error) {
-	c := &config{spec: spec, env: env, name: NameOf(spec.Owner)}
+	c := &config{spec: spec, env: env, name: NameOf(spec.Owner), tableKeys: spec.Topics}
 	if err := settings.Fill(spec.Properties, &c.Settings); err != nil {
 		return nil, err
 	}
@@ -218,7 +221,14 @@ func (s tableSource) Open(_ context.Context, options source.OpenOptions) (source
 		return nil, needsUser("the source confirms its slot with each checkpoint, but the job takes none; set execution.checkpointing.interval")
 	}
 	if s.watches() {
-		return s.newRecomputingReader(options)
+		return pgrecompute.NewReader(s.recomputing(), options)
 	}
-	return newReader(s.config, options)
+	if !s.separate() {
+		return newReader(s.config, options)
+	}
+	own, err := parse(s.spec, s.env) // the reader may give tables up
+	if err != nil {
+		return nil, err
+	}
+	return newReader(own, options)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
 )
 
 // sqlConsumer emits the tuples and statuses of a SQL job, and heals gaps by reading tables again.
@@ -15,18 +16,35 @@ type sqlConsumer struct {
 	scan          scan
 	status        status
 	usesCheckedAt time.Time
+	// These are indexed by relation. `emitted` has the last statuses. `outdated` has the holds that need a new plan, and `unchecked` those
+	// of the premises that a lock has kept from being checked.
+	emitted             []pgrecompute.Status
+	outdated, unchecked map[int]string
 }
 
 // newConsumer implements `rules`.
 func (c *sqlRules) newConsumer(r *reader) consumer {
 	r.acceptsAll = true
-	return &sqlConsumer{reader: r, rules: c}
+	emitted := make([]pgrecompute.Status, len(c.spec.SQL.GetSource().GetRelations()))
+	return &sqlConsumer{reader: r, rules: c, emitted: emitted, outdated: map[int]string{}, unchecked: map[int]string{}}
 }
 
 // poll implements pacer.
 func (r *sqlConsumer) poll(ctx context.Context, b *source.Batch, limit int) error {
-	defer r.emitStatus(b)
-	err := r.unpublish(ctx, r.advance(ctx, b, limit))
+	defer r.emitStatus(b, max(limit-1, 1))
+	if r.separate() {
+		r.recomputed.Start(ctx)
+		if err := r.emitRecomputed(b, max(limit-1, 1)); err != nil || b.Len() > 0 && !r.recomputed.IsSettled() {
+			return err
+		}
+	}
+	err := r.advance(ctx, b, limit)
+	culprit := r.culpritOf(err)
+	err = r.unpublish(ctx, err)
+	if culprit != nil && stopsJob(err) {
+		r.giveUp(culprit, err)
+		return nil
+	}
 	if err != nil && ctx.Err() == nil && r.heals(err) {
 		return nil
 	}
@@ -38,12 +56,16 @@ func (r *sqlConsumer) advance(ctx context.Context, b *source.Batch, limit int) (
 	switch s := &r.status; {
 	case s.op == 0: // connecting may take long, so a status comes first
 		return nil
+	case len(r.tableKeys) == 0:
+		r.forgetTables()
+		return backoff.Sleep(ctx, pollWait)
 	case r.db != nil && r.emitClear(b):
 		return nil
 	case !s.unseenSince.IsZero(): // further changes could keep the check from ever seeing all commits
 		err = backoff.Sleep(ctx, min(time.Since(s.unseenSince)+time.Millisecond, pollWait))
 	case r.scan.rows != nil:
-		err = r.emitScan(ctx, b, max(limit-1, 1))
+		plan := r.scan.table.plan
+		err = plan.blame(r.emitScan(ctx, b, max(limit-1, 1)))
 	default:
 		epoch := r.state.Epoch
 		err = r.step(ctx, b, max(limit-1, 1))
@@ -59,17 +81,22 @@ func (r *sqlConsumer) advance(ctx context.Context, b *source.Batch, limit int) (
 
 // readTable implements pacer.
 func (r *sqlConsumer) readTable(ctx context.Context, t *followed) error {
-	if r.watches() {
+	if t.plan.watched {
 		return r.skipReading(ctx, t)
 	}
 	if len(t.Key) == 0 {
 		return r.beginScan(ctx, t)
 	}
-	return r.readChunk(ctx, t)
+	return t.plan.blame(r.readChunk(ctx, t))
 }
 
 // receive implements pacer.
 func (r *sqlConsumer) receive(ctx context.Context, limit int, until lsn) (ready bool, _ error) {
+	if len(r.unchecked) > 0 && time.Since(r.usesCheckedAt) >= r.Catalog {
+		if err := r.checkViews(ctx); err != nil {
+			return false, err
+		}
+	}
 	if time.Since(r.usesCheckedAt) >= r.Catalog {
 		if err := r.checkUses(ctx); err != nil {
 			return false, err
@@ -91,12 +118,15 @@ func (r *sqlConsumer) reset() {
 
 // checkDefinitions implements gapHandler.
 func (r *sqlConsumer) checkDefinitions(ctx context.Context, tables []*table) error {
-	for i := 0; i < len(tables) && r.rules.assumptions == nil; i++ {
-		if err := tables[i].checkOlderPlan(r.formerShape(tables[i])); err != nil {
+	for _, t := range tables {
+		if r.spec.SQL.GetSource().GetAssumptions() != nil || t.plan.Id != "" || t.plan.watched {
+			continue
+		}
+		if err := t.checkOlderPlan(r.formerShape(t)); err != nil {
 			return err
 		}
 	}
-	if err := r.rules.checkViews(ctx, r.db); err != nil {
+	if err := r.checkViews(ctx); err != nil {
 		return err
 	}
 	return r.checkUses(ctx)
@@ -105,7 +135,7 @@ func (r *sqlConsumer) checkDefinitions(ctx context.Context, tables []*table) err
 // checkUses checks the names in the query. The fingerprint does not cover them all, so this also runs once in each catalog.interval.
 func (r *sqlConsumer) checkUses(ctx context.Context) error {
 	r.usesCheckedAt = time.Now()
-	return r.rules.checkUses(ctx, r.db)
+	return r.checkPremises(ctx, (*sqlRules).checkUses)
 }
 
 // noteTable implements gapHandler. A SQL job has no advice to give.

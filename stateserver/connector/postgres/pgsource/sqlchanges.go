@@ -173,6 +173,7 @@ func (*sqlConsumer) chunkEncoder(t *followed) func([]byte, tuple) (record, error
 
 // emitChange implements recordWriter.
 func (r *sqlConsumer) emitChange(b *source.Batch, c *change) error {
+	r.noteChange(c.table)
 	l, op, old := c.layout, sqltuple.Upsert, tuple(nil)
 	switch {
 	case c.op == opClear:
@@ -182,7 +183,7 @@ func (r *sqlConsumer) emitChange(b *source.Batch, c *change) error {
 		op = sqltuple.Insert
 	case c.op == opDelete:
 		op, old = sqltuple.Delete, c.old
-	case len(l.key) == 0 && l.sameValues(c.old, c.row) && !r.watches():
+	case len(l.key) == 0 && l.sameValues(c.old, c.row) && !c.table.plan.watched:
 		return nil
 	case len(l.key) == 0 || c.moved:
 		old = c.old
@@ -192,7 +193,7 @@ func (r *sqlConsumer) emitChange(b *source.Batch, c *change) error {
 	}
 	rec := l.sqlRecord(r.scratch[:0], op, old, c.after)
 	if rec.err != nil && errors.As(rec.err, new(outgrown)) {
-		return rec.err
+		return c.table.plan.blame(rec.err)
 	}
 	if rec.err != nil { // the row may be shorter by now, and otherwise the reading stops the job
 		return r.spoil(c.table, "one of its changes was too large")

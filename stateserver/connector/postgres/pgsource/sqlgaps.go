@@ -90,7 +90,8 @@ func (r *sqlConsumer) emitClear(b *source.Batch) bool {
 	if i < 0 {
 		return false
 	}
-	r.emitRecord(b, &sqltuple.Record{Op: sqltuple.Clear, Table: i})
+	r.emitRecord(b, &sqltuple.Record{Op: sqltuple.Clear, Table: r.tables[i].plan.index})
+	r.noteChange(r.tables[i])
 	r.tables[i].Uncleared = false
 	return true
 }

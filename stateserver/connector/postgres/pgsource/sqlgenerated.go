@@ -89,7 +89,7 @@ func (c *sqlRules) checkGenerated(ctx context.Context, db *session, t *table, co
 
 func (c *sqlRules) isRetyped(t *table, now *planv1.Column) bool {
 	return slices.ContainsFunc(c.assumptions.GetUses(), func(use *planv1.Use) bool {
-		return use.Kind == planv1.UseKind_USE_KIND_GENERATED_COLUMN && c.plans[use.Relation] == t.plan && use.Name == now.Name && !sameType(use.Types[0], now.Type)
+		return use.Kind == planv1.UseKind_USE_KIND_GENERATED_COLUMN && use.Relation == t.plan.quotedName() && use.Name == now.Name && !sameType(use.Types[0], now.Type)
 	})
 }
 

@@ -21,7 +21,11 @@ type planned struct {
 	*planv1.Relation
 	// `index` is the table's number in records.
 	index int
+	// `watched` is set if only the fact of a change matters.
+	watched bool
 }
+
+func (p *planned) quotedName() string { return postgres.QualifiedName(p.Schema, p.Name) }
 
 func (p *planned) uses(column string) bool {
 	return slices.ContainsFunc(p.Columns, func(c *planv1.Column) bool { return c.Name == column })
@@ -60,7 +64,13 @@ type absentTable struct{ error }
 func (e absentTable) Unwrap() error { return e.error }
 
 // describe implements `rules`. It also checks that the table still fits the plan (P15).
-func (c *sqlRules) describe(ctx context.Context, db *session, name string) (*table, error) {
+func (c *sqlRules) describe(ctx context.Context, db *session, key string) (*table, error) {
+	t, err := c.describePlanned(ctx, db, c.plans[key])
+	return t, c.plans[key].blame(err)
+}
+
+func (c *sqlRules) describePlanned(ctx context.Context, db *session, plan *planned) (*table, error) {
+	name := plan.quotedName()
 	t, columns, err := describeExactly(ctx, db, name)
 	if errors.Is(err, errNoRow) {
 		return nil, absentTable{needsUser("%s has no table %s; create it, or change the query and submit it with --rebuild", c.database.Place(), name)}
@@ -71,7 +81,7 @@ func (c *sqlRules) describe(ctx context.Context, db *session, name string) (*tab
 	if !slices.EqualFunc(t.Columns, columns, func(a column, b postgres.PlanColumn) bool { return a.Name == b.Name }) {
 		return nil, waiting(fmt.Sprintf("the table %s was altered while the source looked at it", t.Name))
 	}
-	t.plan = c.plans[name]
+	t.plan = plan
 	if err := c.checkFollowable(t); err != nil {
 		return nil, err
 	}
@@ -182,8 +192,10 @@ func (t *table) takePlannedKey() error {
 	return err
 }
 
+const untilPlanned = "; the job cannot continue until its query is planned again, or the change is undone"
+
 func needsRebuild(format string, args ...any) error {
-	return needsUser("%s; the job cannot continue until its query is planned again, or the change is undone", fmt.Sprintf(format, args...))
+	return needsUser("%s"+untilPlanned, fmt.Sprintf(format, args...))
 }
 
 // checkPlannedColumns refuses a table in which a column is no longer what the plan has assumed.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
 )
@@ -20,11 +21,18 @@ func hasNoTables(spec connector.Spec) bool {
 	return slices.Equal(spec.Topics, []string{catalog.NoTables})
 }
 
-func (c *config) newRecomputingReader(options source.OpenOptions) (source.Reader, error) {
-	return pgrecompute.NewReader(pgrecompute.Config{
+func (c *config) recomputing() pgrecompute.Config {
+	return pgrecompute.Config{
 		Recomputing: c.spec.Recomputing, Plan: c.spec.SQL.GetSource(), Connect: c.dialForQueries,
 		Watch: func(options source.OpenOptions) (pgrecompute.Changes, error) { return newReader(c, options) },
-	}, options)
+	}
+}
+
+// noteChange tells the recomputed views of a separate source that a table has changed.
+func (r *sqlConsumer) noteChange(t *followed) {
+	if t.plan.watched && r.recomputed != nil {
+		r.recomputed.Note(&sqltuple.Record{Op: sqltuple.Upsert, Table: t.plan.index})
+	}
 }
 
 func (c *config) dialForQueries(ctx context.Context) (*pgconn.PgConn, error) {

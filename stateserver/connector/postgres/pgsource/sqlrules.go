@@ -2,22 +2,28 @@ package pgsource
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
-	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
 // sqlRules implements `rules` for the source of a SQL job.
 type sqlRules struct {
 	*config
-	// `plans` has the job's tables, by their names in spec.Topics.
+	// `plans` has the job's tables, by their keys.
 	plans map[string]*planned
 	// `views` has the digests of the views that the job has inlined, by their names.
 	views map[string]string
 	// `assumptions` is nil in a plan of release 0.4.0.
 	assumptions *planv1.Assumptions
+	// `found` has what the current check has read of the views.
+	found map[string]inlinedView
 }
 
 // newSQLRules takes the tables from the plan of a SQL job, and refuses the properties that would hide changes from that job.
@@ -27,7 +33,9 @@ func newSQLRules(c *config, plan *planv1.Source) (*sqlRules, error) {
 		return nil, errors.New("a SQL job needs all rows and all changes of its tables; remove the options scan.startup.mode, emit, " +
 			"exclude-columns, on-update, on-delete, on-truncate and after-gap")
 	}
-	s := &sqlRules{config: c, plans: map[string]*planned{}, views: plan.GetViews(), assumptions: plan.GetAssumptions()}
+	s := &sqlRules{config: c, plans: map[string]*planned{}}
+	s.views, s.assumptions = premisesOf(plan, nil)
+	c.tableKeys = nil
 	if hasNoTables(c.spec) {
 		return s, nil
 	}
@@ -36,12 +44,25 @@ func newSQLRules(c *config, plan *planv1.Source) (*sqlRules, error) {
 		relations = plan.Recomputation.Watched
 	}
 	c.spec.Topics = nil
+	for i, table := range catalog.Watched(plan) { // these come first, because their reading takes no time
+		encoded, _ := proto.MarshalOptions{Deterministic: true}.Marshal(table) // it comes from an encoded plan
+		s.add(&planned{table, len(relations) + i, true}, fmt.Sprintf("watched-%.6x", sha256.Sum256(encoded)))
+	}
 	for i, relation := range relations {
-		name := postgres.QualifiedName(relation.Schema, relation.Name)
-		s.plans[name] = &planned{relation, i}
-		c.spec.Topics = append(c.spec.Topics, name)
+		if catalog.IsTable(relation) {
+			s.add(&planned{relation, i, c.watches()}, relation.Id)
+		}
 	}
 	return s, nil
+}
+
+func (c *sqlRules) add(p *planned, id string) {
+	name := p.quotedName()
+	c.plans[name+id] = p
+	c.tableKeys = append(c.tableKeys, name+id)
+	if !slices.Contains(c.spec.Topics, name) {
+		c.spec.Topics = append(c.spec.Topics, name)
+	}
 }
 
 func (*sqlRules) intervalStyle() string { return "postgres" }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -17,6 +16,8 @@ import (
 const (
 	// verifyEvery is the least time between two checks of the catalog. idleVerifyEvery applies while only keepalives move the position.
 	verifyEvery, idleVerifyEvery = 100 * time.Millisecond, 200 * time.Millisecond
+	// verifyShare is the pause after a check, as a multiple of its time.
+	verifyShare = 20
 	// invisiblePatience is how long a cut may wait for a commit to become visible.
 	invisiblePatience = time.Second
 )
@@ -30,6 +31,7 @@ type status struct {
 	verified    lsn
 	verifiedAt  time.Time
 	fingerprint string
+	took        time.Duration
 	// `unseen` lists the transactions that were passed, and that no check has seen. If a check waits for them, unseenSince is not zero.
 	unseen      []xid
 	unseenSince time.Time
@@ -58,6 +60,10 @@ func (r *sqlConsumer) isVerifyDue(b *source.Batch) bool {
 	pause := verifyEvery
 	if r.status.op == sqltuple.Open && b.Len() == 0 {
 		pause = idleVerifyEvery
+	}
+	pause = max(pause, min(verifyShare*r.status.took, idleVerifyEvery))
+	if r.separate() && r.unreadTable() != nil { // the other tables must be open between two chunks
+		pause = 0
 	}
 	isReading := r.chunk.table != nil || r.scan.rows != nil // a check may replace the layout of the rows
 	return !isReading && r.atBoundary() && r.status.verified != r.state.At.Next && time.Since(r.status.verifiedAt) >= pause
@@ -116,7 +122,9 @@ func (r *sqlConsumer) readFingerprint(ctx context.Context) (seen snapshot, finge
 // verify checks the catalog for gaps up to the position. The check counts only if it sees every transaction that was passed.
 func (r *sqlConsumer) verify(ctx context.Context) error {
 	s := &r.status
+	began := time.Now()
 	seen, fingerprint, err := r.readFingerprint(ctx)
+	s.took = time.Since(began)
 	if err == nil && (fingerprint != s.fingerprint || slices.ContainsFunc(r.tables, func(t *followed) bool { return t.Grown })) {
 		err = r.checkCatalog(ctx)
 	}
@@ -149,15 +157,15 @@ func (r *sqlConsumer) verify(ctx context.Context) error {
 func (r *sqlConsumer) currentStatus() (sqltuple.Op, string) {
 	s := &r.status
 	switch t := r.unreadTable(); {
+	case len(r.tableKeys) == 0:
+		return sqltuple.Open, ""
 	case r.db == nil:
 		return sqltuple.Held, cmp.Or(r.waits, "connecting to "+r.database.Place())
 	case !s.unseenSince.IsZero() && time.Since(s.unseenSince) > invisiblePatience:
 		return sqltuple.Held, invisibleTransaction(s.unseen[0])
-	case t != nil && r.waits != "":
-		return sqltuple.Held, fmt.Sprintf("%s; %s", t.describeReading(), r.waits)
-	case t != nil:
-		return sqltuple.Held, t.describeReading()
-	case r.state.At.Next < r.state.Seen:
+	case t != nil && !r.separate():
+		return sqltuple.Held, r.readingHold(t)
+	case r.state.At.Next < r.state.Seen && (!r.separate() || len(r.state.Fetched) > 0):
 		return sqltuple.Held, "catching up with the changes that were made while the tables were read"
 	case !r.atBoundary():
 		return sqltuple.Moving, "reading a transaction"
@@ -168,9 +176,12 @@ func (r *sqlConsumer) currentStatus() (sqltuple.Op, string) {
 }
 
 // emitStatus ends a batch. Without new records, an Open stays true, and no status is repeated.
-func (r *sqlConsumer) emitStatus(b *source.Batch) {
+func (r *sqlConsumer) emitStatus(b *source.Batch, limit int) {
 	s := &r.status
 	op, text := r.currentStatus()
+	if op == sqltuple.Open && r.separate() && !r.endSeparateBatch(b, limit, text) {
+		op, text = sqltuple.Moving, "reading a recomputed view"
+	}
 	if b.Len() == 0 && (op == s.op && text == s.text || op == sqltuple.Moving && s.op == sqltuple.Open) {
 		return
 	}

@@ -1,10 +1,13 @@
 package pgsource
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 )
@@ -14,17 +17,25 @@ func (c *sqlRules) viewNames() []string {
 	return append([]string{}, slices.Sorted(maps.Keys(c.views))...)
 }
 
-// checkViews refuses a view that is no longer what the plan has inlined (P15). The session must not be in a transaction.
-func (c *sqlRules) checkViews(ctx context.Context, db *session) error {
+// checkViews reads the inlined views, and checks them. The session must not be in a transaction.
+func (r *sqlConsumer) checkViews(ctx context.Context) error {
+	r.rules.found = map[string]inlinedView{}
+	clear(r.unchecked)
+	if err := r.rules.readViews(ctx, r.db, r.rules.viewNames()); err != nil {
+		return err
+	}
+	return r.checkPremises(ctx, (*sqlRules).compareViews)
+}
+
+// compareViews refuses a view that is no longer what the plan has inlined (P15).
+func (c *sqlRules) compareViews(context.Context, *session) error {
 	for _, name := range c.viewNames() {
-		switch now, err := readView(ctx, db, name); {
-		case hasCode(err, lockNotAvailable):
+		switch now, isRead := c.found[name]; {
+		case !isRead:
 			return waiting(fmt.Sprintf("the view %s or one of its tables is locked", name))
-		case err != nil:
-			return err
 		case !now.Found:
 			return absentTable{needsUser("%s has no view %s; create it, or change the query and submit it with --rebuild", c.database.Place(), name)}
-		case catalog.ViewDigest(now.Definition) != c.views[name]:
+		case c.views[name] != "" && catalog.ViewDigest(now.Definition) != c.views[name]:
 			return needsRebuild("the definition of the view %s has changed", name)
 		case now.obstacle(name) != "":
 			return needsUser("%s", now.obstacle(name))
@@ -84,13 +95,30 @@ const viewQuery = `SELECT id IS NOT NULL AS found, rtrim(pg_get_viewdef(v.oid), 
 FROM to_regclass($1) id LEFT JOIN pg_class v ON v.oid = id AND v.relkind = 'v' LEFT JOIN pg_rewrite w ON ev_class = v.oid AND ev_type = '1',
 	LATERAL (` + viewAccess + `) access`
 
-// readView prints a view with the same settings as the planner's catalog.
-func readView(ctx context.Context, db *session, name string) (v inlinedView, _ error) {
-	if err := db.exec(ctx, "BEGIN READ ONLY; "+givingWay+"SET LOCAL search_path = ''; SET LOCAL standard_conforming_strings = on"); err != nil {
-		return v, err
+// viewsQuery is viewQuery for the keys of the JSON object $1. Printing a view locks its tables, so that happens only where the value is true.
+var viewsQuery = "SELECT json_object_agg(given.key, described) AS views FROM json_each_text($1) given, LATERAL (" +
+	strings.NewReplacer("$1", "given.key", "pg_get_viewdef(v.oid)", "CASE WHEN given.value::bool THEN pg_get_viewdef(v.oid) END").Replace(viewQuery) + ") described"
+
+// readViews prints views with the same settings as the planner's catalog, and adds them to c.found. It leaves out those that are locked.
+func (c *sqlRules) readViews(ctx context.Context, db *session, names []string) error {
+	if len(names) == 0 {
+		return nil
 	}
-	if err := db.get(ctx, &v, viewQuery, name); err != nil {
-		return v, err
+	printed := map[string]bool{}
+	for _, name := range names {
+		printed[name] = c.views[name] != ""
 	}
-	return v, db.commit(ctx)
+	encoded, _ := json.Marshal(printed) // it has strings and booleans
+	if err := db.exec(ctx, "BEGIN READ ONLY; SET LOCAL lock_timeout = '20ms'; SET LOCAL search_path = ''; SET LOCAL standard_conforming_strings = on"); err != nil {
+		return err
+	}
+	err := db.get(ctx, &struct{ Views map[string]inlinedView }{c.found}, viewsQuery, string(encoded))
+	if err != nil && !hasCode(err, lockNotAvailable) {
+		return err
+	}
+	if ended := db.commit(ctx); ended != nil || err == nil || len(names) == 1 {
+		return ended
+	}
+	half := len(names) / 2
+	return cmp.Or(c.readViews(ctx, db, names[:half]), c.readViews(ctx, db, names[half:]))
 }

@@ -197,7 +197,7 @@ func (r *reader) awaitOlderTransactions(ctx context.Context) error {
 func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 	gaps, tables := make([]*gap, len(f.tables)), make([]*followed, len(f.tables))
 	for i, t := range f.tables {
-		tables[i] = &followed{table: t, given: r.spec.Topics[i], chunkRows: firstChunkRows}
+		tables[i] = &followed{table: t, given: r.tableKeys[i], chunkRows: firstChunkRows}
 		if tables[i].current, err = r.currentLayout(ctx, t); err != nil {
 			return err
 		}
@@ -228,6 +228,7 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 		r.state.Tables[t.given] = t.progress
 	}
 	maps.DeleteFunc(r.shapes, func(name string, _ *shape) bool { return r.state.Tables[name] == nil })
+	r.encodedShapes = nil
 	r.state.History, r.state.Publication, r.state.Slot = f.history, f.publication.Version, r.slot()
 	r.state.Selection = r.selection()
 	if r.bounded() {
@@ -240,7 +241,7 @@ func (r *reader) adopt(ctx context.Context, f *findings) (err error) {
 // rename moves the state of a table to the job's present name for it, if a new version spells the name differently.
 func (r *reader) rename(t *followed) {
 	for name, s := range r.shapes {
-		if s.OID == t.OID && r.shapes[t.given] == nil && !slices.Contains(r.spec.Topics, name) {
+		if s.OID == t.OID && r.shapes[t.given] == nil && !slices.Contains(r.tableKeys, name) && !r.separate() {
 			r.state.Tables[t.given] = r.state.Tables[name]
 			r.setShape(t.given, s)
 		}
@@ -268,7 +269,7 @@ func (r *reader) tableGap(t *followed, f *findings) *gap {
 func (r *reader) progressOf(t *followed, accepted *gap, moved bool, since lsn) *progress {
 	p := r.state.Tables[t.given]
 	if p == nil {
-		p = &progress{Since: since}
+		p = &progress{Since: since, Uncleared: r.separate()} // the source may have given the table up before
 		if r.Mode != modeLatest {
 			p.Reading = &reading{}
 		}
@@ -306,11 +307,11 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot,
 	at := r.state.At
 	r.firstConfirmed, r.nextAdvance = s.Confirmed, time.Time{}
 	r.decoder = &decoder{
-		tables: map[uint32]*followed{}, relations: map[uint32]*pglogrepl.RelationMessage{}, counts: map[*followed]int64{},
+		tables: map[uint32][]*followed{}, relations: map[uint32]*pglogrepl.RelationMessage{}, counts: map[*followed]int64{},
 		at: at, expects: at.Last.Micros != 0 && s.Confirmed <= at.Last.Commit,
 	}
 	for _, t := range r.tables {
-		r.decoder.tables[t.OID] = t
+		r.decoder.tables[t.OID] = append(r.decoder.tables[t.OID], t)
 	}
 	return nil
 }

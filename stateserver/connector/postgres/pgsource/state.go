@@ -31,6 +31,8 @@ type state struct {
 	Selection *selection `json:"selection,omitempty"`
 	// Tables is indexed by the names that the job gives the tables.
 	Tables map[string]*progress `json:"tables"`
+	// Recomputed has the positions of a separate source's recomputed views.
+	Recomputed map[string]string `json:"recomputed,omitempty"`
 }
 
 // history identifies the log that positions refer to.

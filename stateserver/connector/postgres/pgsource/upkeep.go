@@ -10,7 +10,7 @@ import (
 
 // Slot implements [connector.SlotHolder]. It also protects the application while the job does not read (P9).
 func (Connector) Slot(ctx context.Context, spec connector.Spec, env *connector.Env) (connector.Slot, error) {
-	c, err := parse(spec, env)
+	c, err := parseForSlot(spec, env)
 	if err != nil {
 		return connector.Slot{}, err
 	}
@@ -40,7 +40,7 @@ func (Connector) Slot(ctx context.Context, spec connector.Spec, env *connector.E
 // Release implements [connector.SlotHolder]. It drops the slot and the publication that have the source's own name, and never those of
 // the user (P5). A slot that is in use is not taken from its reader, which may belong to a new job of the same name.
 func (Connector) Release(ctx context.Context, spec connector.Spec, env *connector.Env) error {
-	c, err := parse(spec, env)
+	c, err := parseForSlot(spec, env)
 	if err != nil {
 		return fmt.Errorf("%w: %w", connector.ErrSlotStays, err)
 	}
@@ -80,4 +80,10 @@ func (c *config) dropPublication(ctx context.Context, db *session, name string) 
 		return err
 	}
 	return db.exec(ctx, "DROP PUBLICATION IF EXISTS "+quote(name))
+}
+
+// parseForSlot ignores the tables, of which a SQL job may have more than a specification without its plan.
+func parseForSlot(spec connector.Spec, env *connector.Env) (*config, error) {
+	spec.Topics = spec.Topics[:min(len(spec.Topics), MaxTables)]
+	return parse(spec, env)
 }

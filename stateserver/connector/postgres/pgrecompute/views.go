@@ -1,0 +1,145 @@
+package pgrecompute
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/jackc/pglogrepl"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// Status describes the emitted rows of one relation, as [tuple.Progress] does.
+type Status struct{ Hold, Position string }
+
+// Views recomputes the views of a separate source, which watches their tables on its own slot. It is not safe for concurrent use.
+type Views struct {
+	worker *worker
+	// `rest` is what remains of the current page. `statuses` describes the views before that page, and is nil before the first.
+	rest      page
+	statuses  []Status
+	positions map[string]string
+	// `stop` is nil until the worker runs.
+	stop    context.CancelFunc
+	running sync.WaitGroup
+	failure chan error
+}
+
+// NewViews continues from the result of [Views.Positions]. It does no I/O.
+func NewViews(cfg Config, positions map[string]string) *Views {
+	watched, relations := catalog.Watched(cfg.Plan), cfg.Plan.Relations
+	s := &schedule{interval: cfg.Interval, share: cfg.Share, changed: make([]bool, len(relations)+len(watched))}
+	for i, r := range relations {
+		if r.Recomputation == nil {
+			continue
+		}
+		q := proto.CloneOf(r.Recomputation.Queries[0])
+		for n, input := range q.Inputs {
+			isInput := func(other *planv1.Relation) bool { return proto.Equal(other, r.Recomputation.Watched[input]) }
+			q.Inputs[n] = uint32(len(relations) + slices.IndexFunc(watched, isInput))
+		}
+		v := &view{Query: q, index: len(s.views), relation: i, name: r.Name, due: time.Now(), stale: true}
+		v.position, _ = pglogrepl.ParseLSN(positions[r.Id]) // 0 stands for an incomplete result
+		if v.position != 0 {
+			v.began = time.Now() // only a first result may exceed the share
+		}
+		s.views = append(s.views, v)
+	}
+	return &Views{worker: &worker{Config: cfg, schedule: s, pages: make(chan page, 1)}, positions: positions, failure: make(chan error, 1)}
+}
+
+// Start starts the worker, unless it runs or has no views.
+func (v *Views) Start(ctx context.Context) {
+	if v.stop == nil && len(v.worker.schedule.views) > 0 {
+		ctx, v.stop = context.WithCancel(context.WithoutCancel(ctx))
+		v.running.Go(func() { v.failure <- v.worker.run(ctx) })
+	}
+}
+
+// Close ends the worker.
+func (v *Views) Close() {
+	if v.stop != nil {
+		v.stop()
+	}
+	v.running.Wait()
+}
+
+// Note takes a change of a watched table, or says how far those tables have been watched.
+func (v *Views) Note(r *tuple.Record) { v.worker.schedule.note(r, time.Now()) }
+
+// Take returns up to `most` of the records that are ready.
+func (v *Views) Take(most int) (records [][]byte, _ error) {
+	if len(v.rest.records) == 0 {
+		select {
+		case v.rest = <-v.worker.pages:
+		case err := <-v.failure:
+			return nil, err
+		default:
+			return nil, nil
+		}
+	}
+	records = v.rest.records[:min(len(v.rest.records), max(most, 0))]
+	v.rest.records = v.rest.records[len(records):]
+	v.positions = map[string]string{}
+	if len(v.rest.records) == 0 {
+		v.statuses = v.rest.statuses
+		for i, view := range v.worker.schedule.views {
+			v.positions[v.worker.Plan.Relations[view.relation].Id] = v.statuses[i].Position
+		}
+	}
+	return records, nil
+}
+
+// IsSettled reports whether Describe accounts for all records that have been taken.
+func (v *Views) IsSettled() bool {
+	return len(v.rest.records) == 0 && len(v.statuses) == len(v.worker.schedule.views)
+}
+
+// Positions returns the positions of the results that have been taken whole, by the ids of their relations.
+func (v *Views) Positions() map[string]string { return v.positions }
+
+// Describe sets the statuses of the views' relations. `outdated` has the holds of the tables that are no longer watched.
+func (v *Views) Describe(all []Status, outdated map[int]string) {
+	for i, status := range v.statuses {
+		view := v.worker.schedule.views[i]
+		for _, input := range view.Inputs {
+			status.Hold = cmp.Or(outdated[int(input)], status.Hold)
+		}
+		all[view.relation] = status
+	}
+}
+
+// statuses returns the status of each view. A page ends during a computation only if it has a part of its differences.
+func (s *schedule) statuses() (all []Status) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, v := range s.views {
+		switch {
+		case v.outdated != "":
+			all = append(all, Status{Hold: tuple.Outdated + v.outdated})
+		case v.failure != "":
+			all = append(all, Status{Hold: tuple.FailingQuery + v.failure})
+		case v.position == 0 || v == s.running:
+			all = append(all, Status{Hold: cmp.Or(s.obstacle, s.hold, "the database is computing "+v.name)})
+		default:
+			all = append(all, Status{Position: v.position.String()})
+		}
+	}
+	return all
+}
+
+// sendStatuses is like `send` for a separate source.
+func (w *worker) sendStatuses(ctx context.Context) error {
+	statuses := w.schedule.statuses()
+	if len(w.records) == 0 && slices.Equal(statuses, w.sentStatuses) {
+		return nil
+	}
+	w.sentStatuses = statuses
+	return w.sendPage(ctx, page{records: w.records, statuses: statuses})
+}
