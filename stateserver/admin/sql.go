@@ -207,7 +207,8 @@ func (p Planned) Continued(ctx context.Context, r *holdfastv1.SubmitRequest) (op
 	return operators, nil
 }
 
-// RequestCheckpoint begins a checkpoint of a job, if it can take one now.
-func (p Planned) RequestCheckpoint(ctx context.Context, job string) {
-	_, _ = p.jobs.TriggerCheckpoint(ctx, &holdfastv1.TriggerCheckpointRequest{Job: job}) // a pending one does as well
+// RequestCheckpoint begins a checkpoint of a job. It fails while one is pending.
+func (p Planned) RequestCheckpoint(ctx context.Context, job string) error {
+	_, err := p.jobs.TriggerCheckpoint(ctx, &holdfastv1.TriggerCheckpointRequest{Job: job})
+	return err
 }

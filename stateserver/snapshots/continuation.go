@@ -73,7 +73,7 @@ func wouldDrop(e *holdfastv1.Error) *holdfastv1.Error {
 func checkTopics(running, submitted *holdfastv1.JobSpec, dropped []string) *holdfastv1.Error {
 	for _, o := range running.GetOperators() {
 		i := slices.IndexFunc(submitted.GetOperators(), func(x *holdfastv1.Operator) bool { return x.Uid == o.Uid })
-		if i < 0 || o.Source == nil || slices.Contains(dropped, o.Uid+"/*") || submitted.Operators[i].GetSource().GetTopicPattern() != "" {
+		if i < 0 || o.Source == nil || o.Sql != nil || slices.Contains(dropped, o.Uid+"/*") || submitted.Operators[i].GetSource().GetTopicPattern() != "" {
 			continue
 		}
 		for _, topic := range o.Source.Topics {

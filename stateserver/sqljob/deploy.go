@@ -32,7 +32,8 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 	if err != nil {
 		return err
 	}
-	if err := x.node.Planned().Check(ctx, request.Spec, next != earlier); err != nil {
+	x.continueBuilds(request, next, earlier)
+	if err := cmp.Or(x.node.Planned().Check(ctx, request.Spec, next != earlier), x.checkAdditions(ctx)); err != nil {
 		return err
 	}
 	inherits := false
@@ -42,7 +43,7 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 		}
 	}
 	claims, err := x.beginClaims(ctx, next, earlier != nil)
-	if err == nil && earlier == nil {
+	if err == nil && (earlier == nil || len(x.added) > 0) {
 		err = x.prepareSources(ctx, next)
 	}
 	if err != nil {
@@ -54,7 +55,7 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 	}
 	x.commitClaims(ctx, claims)
 	x.awaitTakeOver(ctx)
-	if earlier == nil && next.terminal() == nil {
+	if (earlier == nil || x.grafts) && next.terminal() == nil {
 		x.release(ctx, x.before, next)
 		x.sweep(ctx, next, inherits)
 	}
@@ -73,7 +74,7 @@ func (x *submission) checkSuccession(ctx context.Context, next, earlier *stored)
 		}
 	}
 	switch {
-	case earlier != nil && !continues(next.plan, earlier.plan):
+	case earlier != nil && !x.grafts && !continues(next.plan, earlier.plan):
 		return fmt.Errorf("the state of the job %s belongs to another query; --rebuild reads the sources again, and then replaces the results", name)
 	case earlier == nil && x.request.GetSettings()[savepointKey] != "":
 		return errors.New("the savepoint is not that of a SQL job")

@@ -75,7 +75,11 @@ func (x *submission) remove(ctx context.Context) error {
 		return err
 	}
 	old, _ := readStored(x.current.GetSpec().GetOperators()) // a job with a damaged plan can be removed too
-	x.release(ctx, old, nil)
+	if old.serves() {
+		x.leaveDatabase(ctx, old)
+	} else {
+		x.release(ctx, old, nil)
+	}
 	return nil
 }
 
@@ -186,7 +190,7 @@ func (x *submission) endsWith(ctx context.Context, d *holdfastv1.JobDescription,
 	case len(others) == len(s.results()):
 		return false, nil
 	case len(others) > 0 && (!coordinator.Ended(d.GetSummary().GetStatus()) || x.keepsState(d) && !s.bounded()):
-		return false, fmt.Errorf("the job %s also maintains %s; drop its views in one statement, or first submit its script without %s, with --rebuild",
+		return false, fmt.Errorf("the job %s also maintains %s; drop its views in one statement, or first submit its script without %s",
 			d.GetSummary().GetName(), strings.Join(others, ", "), dropped[0])
 	}
 	return true, mayEnd(ctx, d)

@@ -70,7 +70,7 @@ func (v *supervisor) heal(ctx context.Context, d *holdfastv1.JobDescription, own
 		return
 	}
 	v.visit(ctx, own, "")
-	if v.unheard || v.findings.Restoring || v.findings.Rival != nil {
+	if v.unheard != nil || v.findings.Restoring || v.findings.Rival != nil {
 		return
 	}
 	v.obstacle = ""
@@ -83,16 +83,16 @@ func (v *supervisor) heal(ctx context.Context, d *holdfastv1.JobDescription, own
 func (v *supervisor) repair(ctx context.Context, d *holdfastv1.JobDescription, t trouble) error {
 	ctx, cancel := context.WithTimeout(ctx, repairLimit)
 	defer cancel()
-	request := requestOf(v.name, v.plan)
-	request.RequestId = link.RandomID()
-	x, err := newSubmission(ctx, v.node, request, v.name)
-	if err != nil || x.current.GetSummary().GetJobId() != v.jobID || !x.alive() {
+	x, err := v.submission(ctx)
+	if x == nil {
 		return err
 	}
 	defer x.close()
-	x.unasked = true
+	if v.plan.independent() { // its keeper makes all other repairs
+		return x.join(ctx, v.plan)
+	}
 	if x.lacksView(ctx, x.before, true) {
-		return errors.New("run the job's `holdfast sql` command again to create the dropped table")
+		return errDropped
 	}
 	replaced, err := x.repair(ctx, x.before, t)
 	if replaced && err == nil {
@@ -105,4 +105,21 @@ func (v *supervisor) repair(ctx context.Context, d *holdfastv1.JobDescription, t
 		return errors.Join(err, x.resume(ctx))
 	}
 	return err
+}
+
+var (
+	errDropped  = errors.New("run the job's `holdfast sql` command again to create the dropped table")
+	errReplaced = errors.New("the job has been submitted again")
+)
+
+// submission returns the leader's own submission of the job's script, or nil if the generation has ended.
+func (v *supervisor) submission(ctx context.Context) (*submission, error) {
+	request := requestOf(v.name, v.plan)
+	request.RequestId = link.RandomID()
+	x, err := newSubmission(ctx, v.node, request, v.name)
+	if err != nil || x.current.GetSummary().GetJobId() != v.jobID || !x.alive() {
+		return nil, err
+	}
+	x.unasked = true
+	return x, nil
 }

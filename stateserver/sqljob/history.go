@@ -56,7 +56,7 @@ func (x *submission) checkHistory(ctx context.Context, next *stored) error {
 func (x *submission) shortenedTopic(ctx context.Context, o *planv1.Operator) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryLimit)
 	defer cancel()
-	src, err := openSource(ctx, x.node, x.response.Name, o, defaultRecomputing)
+	src, err := openSource(ctx, x.node, x.response.Name, o, defaultRecomputing, false)
 	if err != nil {
 		return "", err
 	}

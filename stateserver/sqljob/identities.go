@@ -16,7 +16,7 @@ func (x *submission) setIdentities(ctx context.Context, p *planv1.Plan) error {
 		if source.GetEncoding() != planv1.Encoding_ENCODING_TUPLES || source.GetBounded() {
 			continue
 		}
-		keyless := slices.DeleteFunc(slices.Clone(source.Relations), func(r *planv1.Relation) bool { return len(r.Key) > 0 || r.InsertsOnly })
+		keyless := slices.DeleteFunc(slices.Clone(source.Relations), func(r *planv1.Relation) bool { return len(r.Key) > 0 || r.InsertsOnly || !r.Changes })
 		if err := x.setIdentitiesIn(ctx, source.GetConnector().GetProperties(), keyless); err != nil {
 			return err
 		}

@@ -42,7 +42,7 @@ func (x *submission) qualifiedName(ctx context.Context) (string, error) {
 
 // checkRelated refuses a script that has nothing but its name in common with the current job, unless the user clearly means to replace that job.
 func (x *submission) checkRelated(next *stored) error {
-	if x.before == nil || x.request.GetRebuild() && x.request.GetName() != "" {
+	if x.before == nil || x.grafts || x.request.GetRebuild() && x.request.GetName() != "" {
 		return nil
 	}
 	was := x.before.resultNames()

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -54,6 +55,9 @@ func isSuspended(d *holdfastv1.JobDescription) bool {
 
 // repeat runs the script that the current job has already. It repairs that job if it needs it.
 func (x *submission) repeat(ctx context.Context, same *stored) error {
+	if same.independent() {
+		return x.repeatIndependent(ctx, same)
+	}
 	t := troubleOf(x.current)
 	if x.lacksView(ctx, same, false) {
 		t = diverged
@@ -103,7 +107,7 @@ func (x *submission) repair(ctx context.Context, old *stored, t trouble) (replac
 	switch {
 	case t == stalled && slices.Equal(inputsOf(next), inputsOf(old)), t == outdated && fits && sameSources(next, old):
 		return false, nil
-	case !slices.Equal(next.resultNames(), old.resultNames()):
+	case !slices.Equal(sortedSet(next.resultNames()), sortedSet(old.resultNames())):
 		return false, fmt.Errorf("its script would now write to %s; restore the search path", strings.Join(next.resultNames(), ", "))
 	case t == diverged || !fits:
 		if err := cmp.Or(checkRecomputable(next), checkModes(next, old)); err != nil {
@@ -131,9 +135,14 @@ func checkModes(next, old *stored) error {
 func inputsOf(s *stored) (names []string) {
 	for _, o := range s.operators(readsDatabase) {
 		names = slices.Concat(names, connectorOf(o).GetTopics(), slices.Sorted(maps.Keys(o.GetSource().GetViews())))
+		for _, r := range o.GetSource().GetRelations() {
+			names = slices.AppendSeq(names, maps.Keys(r.GetPremises().GetViews()))
+		}
 	}
-	return names
+	return slices.DeleteFunc(sortedSet(names), func(name string) bool { return name == catalog.NoTables })
 }
+
+func sortedSet(names []string) []string { return slices.Compact(slices.Sorted(slices.Values(names))) }
 
 // sameSources reports whether two plans assume the same of their databases.
 func sameSources(a, b *stored) bool {

@@ -52,11 +52,28 @@ func (s *stored) writes(table string) bool {
 
 // openRegistry connects to the database of a source or a gate. The submission has authorized its secrets and its place.
 func openRegistry(ctx context.Context, node Node, job string, s *stored, o *planv1.Operator) (*postgres.Registry, error) {
-	owner := postgres.Owner{Cluster: node.Link().ClusterID(), Job: job, Results: o.GetGate().GetResults()}
+	return postgres.OpenRegistry(ctx, connectorOf(o).GetProperties(), node.Connectors().Env, ownerOf(node, job, s, o))
+}
+
+func ownerOf(node Node, job string, s *stored, o *planv1.Operator) postgres.Owner {
+	owner := postgres.Owner{Cluster: node.Link().ClusterID(), Job: job, Results: o.GetGate().GetResults(), Serves: s.serves()}
+	if owner.Serves { // one job has all declared views
+		owner.Results = []*planv1.Result{{Schema: "holdfast", Name: "views", Owned: true}}
+	}
 	for _, source := range s.operators(readsDatabase) {
 		owner.Slots = append(owner.Slots, pgsource.NameOf(connector.Owner{ClusterID: owner.Cluster, JobName: job, OperatorUID: source.Uid}))
 	}
-	return postgres.OpenRegistry(ctx, connectorOf(o).GetProperties(), node.Connectors().Env, owner)
+	return owner
+}
+
+// newest returns the plan's last result with the name of another one, or nil.
+func (s *stored) newest(like *planv1.Result) *planv1.Result {
+	for _, r := range slices.Backward(s.results()) {
+		if r.Schema == like.Schema && r.Name == like.Name {
+			return r
+		}
+	}
+	return nil
 }
 
 // eachTable calls `visit` with each table that a plan writes. It stops at the first error.

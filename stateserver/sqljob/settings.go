@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -19,6 +20,7 @@ import (
 
 const (
 	maxPairsKey        = "sql.max-pairs"
+	independentKey     = "sql.independent-views"
 	delegateTimeoutKey = "sql.delegate.timeout"
 	// The settings with recoveryPrefix belong to one submission, and are not stored.
 	recoveryPrefix = "execution.state-recovery."
@@ -39,6 +41,12 @@ type jobSettings struct {
 	options         relational.Options
 	recomputing     connector.Recomputing
 	notes           []string
+	independent     bool
+}
+
+// interval returns the time between two checkpoints of a job that has changes.
+func (s jobSettings) interval() time.Duration {
+	return time.Duration(s.SpecWithoutOperators("").GetCheckpoint().GetIntervalMs()) * time.Millisecond
 }
 
 // readSettings reads the settings of SET, and those that override them.
@@ -52,6 +60,10 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 			return s, fmt.Errorf("%s must be a whole number of at least 1, got %.40q", maxPairsKey, text)
 		}
 	}
+	if s.independent, err = strconv.ParseBool(cmp.Or(all[independentKey], "false")); err != nil {
+		return s, fmt.Errorf("%s must be true or false, got %.40q", independentKey, all[independentKey])
+	}
+	delete(all, independentKey)
 	if s.recomputing, err = takeRecomputing(all); err != nil {
 		return s, err
 	}

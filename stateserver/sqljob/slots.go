@@ -94,13 +94,18 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay
 	database := pgcompute.NewPool(ctx, s.node.Connectors().Env, given.delegateTimeout)
+	var news chan struct{}
+	if found.serves() {
+		news = make(chan struct{}, 1)
+		go s.askForCheckpoints(s.node.Access().AsNode(ctx), news, given.interval())
+	}
 	for _, o := range found.plan.GetOperators() {
 		cfg.OperatorUIDs = append(cfg.OperatorUIDs, o.GetUid())
-		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, Database: database}
+		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, Database: database, News: news}
 		if o.GetSource() == nil || relational.FromProgram(o) {
 			continue
 		}
-		if cfg.Sources[o.GetUid()], err = openSource(ctx, s.node, s.spec.GetName(), o, given.recomputing); err != nil {
+		if cfg.Sources[o.GetUid()], err = openSource(ctx, s.node, s.spec.GetName(), o, given.recomputing, found.serves()); err != nil {
 			return err
 		}
 	}

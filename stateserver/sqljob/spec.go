@@ -35,6 +35,9 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
 		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
 	}
+	if s.serves() {
+		r.Spec.Checkpoint.IntervalMs = uint64(max(given.interval(), idleInterval(s)).Milliseconds())
+	}
 	if err := graphOf(r.Spec, s, uint32(given.Parallelism), x.node.Link().ClusterVersion()); err != nil {
 		return nil, err
 	}
@@ -53,7 +56,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 // releaseOf returns the current job's release if the script and its settings are the same. Any other submission is a new release, even if an
 // earlier generation had it: no process could stand by for that one.
 func (x *submission) releaseOf(script *holdfastv1.SqlScript) string {
-	if x.alive() && !x.rebuilds() {
+	if x.alive() && !x.rebuilds() && !x.grafts {
 		current := x.current.GetSpec().GetOperators()[0].GetSql().GetScript()
 		if current.GetDigest() == script.GetDigest() && maps.Equal(current.GetOverrides(), script.GetOverrides()) {
 			return x.current.GetSummary().GetRelease()
@@ -91,14 +94,14 @@ func withEdition(properties map[string]string) map[string]string {
 }
 
 // openSource returns the source of an operator. VALUES have one empty record, at which the operator emits their rows.
-func openSource(ctx context.Context, node Node, name string, o *planv1.Operator, limits connector.Recomputing) (source.Source, error) {
+func openSource(ctx context.Context, node Node, name string, o *planv1.Operator, limits connector.Recomputing, serves bool) (source.Source, error) {
 	c := o.GetSource().GetConnector()
 	if c == nil {
 		return givensource.Source{{LeaderEpoch: -1}}, nil
 	}
 	return node.Source(ctx, name, connector.Spec{
 		Connector: c.GetName(), Topics: c.GetTopics(), Properties: withEdition(c.GetProperties()), Owner: connector.Owner{OperatorUID: o.GetUid()}, SQL: o,
-		Recomputing: limits,
+		Recomputing: limits, Serves: serves,
 	})
 }
 
@@ -109,7 +112,7 @@ func (x *submission) describeSource(ctx context.Context, planned *planv1.Operato
 	if err := checkSecrets(planned.GetSource().GetConnector().GetProperties()); err != nil {
 		return err
 	}
-	src, err := openSource(ctx, x.node, x.response.Name, planned, defaultRecomputing)
+	src, err := openSource(ctx, x.node, x.response.Name, planned, defaultRecomputing, false)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
@@ -16,6 +17,8 @@ import (
 
 // stallLimit is how long checkpoints or commits may be overdue before the results count as delayed.
 const stallLimit = 10 * time.Second
+
+const correctRows = "; correct or delete the rows on which the query fails"
 
 func statusOf(state, cause string) *holdfastv1.ResultStatus {
 	return &holdfastv1.ResultStatus{State: state, Cause: strings.ToValidUTF8(strings.ReplaceAll(cause, "\x00", "?"), "?")}
@@ -45,7 +48,7 @@ func impediment(d *holdfastv1.JobDescription) *holdfastv1.ResultStatus {
 		}
 	}
 	if held := heldOutput(d); held.GetFailing() {
-		return statusOf(jobview.Failed, held.GetReason()+"; correct or delete the rows on which the query fails")
+		return statusOf(jobview.Failed, held.GetReason()+correctRows)
 	} else if held != nil {
 		return statusOf(jobview.Delayed, held.GetReason())
 	}
@@ -112,13 +115,24 @@ func (s *Service) Status(view *coordinator.View, jobID string) *holdfastv1.Resul
 		return status
 	}
 	failed := j.Status == holdfastv1.JobStatus_JOB_STATUS_FAILED
-	if j.ReplacedByJobId != "" || !j.StateKept && !failed || maintaining(j.Spec) == nil {
+	if j.ReplacedByJobId != "" || !j.StateKept && !failed {
 		return nil
 	}
-	if failed {
-		return statusOf(jobview.Stopped, fmt.Sprintf("the job has failed: %s; run its `holdfast sql` command again", j.GetReason().GetMessage()))
+	ended := maintaining(j.Spec)
+	if ended == nil {
+		return nil
 	}
-	return statusOf(jobview.Stopped, "the job has ended; run its `holdfast sql` command again, or remove it with `holdfast sql --remove`")
+	status := statusOf(jobview.Stopped, "the job has ended; run its `holdfast sql` command again, or remove it with `holdfast sql --remove`")
+	if failed {
+		status = statusOf(jobview.Stopped, fmt.Sprintf("the job has failed: %s; run its `holdfast sql` command again", j.GetReason().GetMessage()))
+	}
+	for _, r := range ended.results() {
+		if r.Owned && r.GetBuild().GetReplaces() == "" {
+			status.Views = append(status.Views, &holdfastv1.ViewStatus{Name: nameOf(r), Mode: plan.ViewOf(ended.plan, r).Mode(), State: status.State, Cause: status.Cause})
+		}
+	}
+	slices.SortFunc(status.Views, func(a, b *holdfastv1.ViewStatus) int { return cmp.Compare(a.Name, b.Name) })
+	return status
 }
 
 // maintaining returns the plan of a SQL job that keeps results current for good, or nil.

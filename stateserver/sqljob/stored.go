@@ -16,6 +16,8 @@ import (
 type stored struct {
 	plan   *planv1.Plan
 	script *holdfastv1.SqlScript
+	// keyGroups is the maximum parallelism with which the plan has run.
+	keyGroups uint32
 }
 
 // readStored returns nil if the operators are not those of a SQL job.
@@ -33,6 +35,7 @@ func readQuery(operators []*holdfastv1.Operator, query string) (*stored, error) 
 		return nil, nil
 	}
 	s := &stored{plan: &planv1.Plan{Session: &planv1.Session{}}, script: proto.CloneOf(operators[0].GetSql().GetScript())}
+	s.keyGroups = operators[len(operators)-1].GetMaxParallelism()
 	err := proto.Unmarshal(s.script.GetSession(), s.plan.Session)
 	for _, o := range operators {
 		part := &planv1.Operator{}
@@ -77,3 +80,20 @@ func (s *stored) terminal() *planv1.Operator {
 	}
 	return nil
 }
+
+// buildGate returns the gate whose results have builds, or nil. `s` may be nil, as in `independent` and `serves`.
+func (s *stored) buildGate() *planv1.Operator {
+	if s == nil {
+		return nil
+	}
+	for _, o := range slices.Backward(s.plan.GetOperators()) {
+		if o.GetGate().GetSeries() != "" {
+			return o
+		}
+	}
+	return nil
+}
+
+func (s *stored) independent() bool { return s.buildGate().GetGate().GetIndependent() }
+
+func (s *stored) serves() bool { return s.buildGate().GetGate().GetDeclared() }

@@ -34,13 +34,16 @@ type submission struct {
 	before  *stored
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
+	// `grafts` is set if the new plan continues a part of the current one. `added` then has the plan of each new view of a script.
+	grafts bool
+	added  []*stored
 }
 
 // Submit runs a script.
 func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_ *holdfastv1.SubmitSqlResponse, err error) {
 	defer s.contain(&err)
 	name, _, err := plan.Outline(r.GetText())
-	if err != nil && !r.GetRemove() {
+	if err != nil && !r.GetRemove() && !r.GetServe() {
 		return nil, refuse(err, r.GetText())
 	}
 	x, err := newSubmission(ctx, s.cfg.Node(), r, cmp.Or(r.GetName(), name, fmt.Sprintf("select-%.4x", sha256.Sum256([]byte(r.GetRequestId())))))
@@ -55,6 +58,10 @@ func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_
 	}
 	if err == nil {
 		err = x.run(ctx)
+	}
+	if err != nil && x.wasOvertaken(ctx) {
+		x.closeRegistries()
+		return s.Submit(ctx, r)
 	}
 	if err != nil {
 		return nil, cmp.Or(x.catalog.denied, refuse(err, r.GetText()))
@@ -85,9 +92,14 @@ func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlReques
 
 func (x *submission) close() {
 	x.catalog.close()
+	x.closeRegistries()
+}
+
+func (x *submission) closeRegistries() {
 	for _, registry := range x.registries {
 		registry.Close()
 	}
+	clear(x.registries)
 }
 
 func (x *submission) warnf(format string, args ...any) {
@@ -105,6 +117,12 @@ func (x *submission) run(ctx context.Context) error {
 			return nil
 		}
 	}
+	if x.request.GetServe() {
+		return x.serve(ctx)
+	}
+	if x.before.serves() {
+		return fmt.Errorf("the job %s serves a database; give this script another name with --name", x.response.Name)
+	}
 	earlier, err := x.earlier(ctx)
 	if err != nil {
 		return err
@@ -119,15 +137,21 @@ func (x *submission) run(ctx context.Context) error {
 	if next == nil {
 		return err
 	}
+	if err := x.graftScript(ctx, next, earlier); err != nil {
+		return err
+	}
 	return x.submit(ctx, next, earlier)
+}
+
+func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
+	return plan.Request{
+		Text: r.GetText(), Job: x.response.Name, Database: r.GetDatabase(), Directory: r.GetDirectory(), Catalog: x.catalog, Mode: r.GetSettings()[bind.ModeSetting],
+	}
 }
 
 // compile plans the script. It returns no plan for EXPLAIN and DROP, which it runs.
 func (x *submission) compile(ctx context.Context) (*stored, error) {
-	script, err := plan.Compile(ctx, plan.Request{
-		Text: x.request.GetText(), Job: x.response.Name, Database: x.request.GetDatabase(), Directory: x.request.GetDirectory(), Catalog: x.catalog,
-		Mode: x.request.GetSettings()[bind.ModeSetting],
-	})
+	script, err := plan.Compile(ctx, x.planRequest(x.request))
 	if err != nil {
 		return nil, err
 	}
@@ -144,22 +168,33 @@ func (x *submission) compile(ctx context.Context) (*stored, error) {
 	}
 	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: x.definitionsOf(x.request.GetText(), script.Plan)}
 	s := &stored{plan: script.Plan, script: kept}
-	if !feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) {
-		return s, nil
+	given, err := readSettings(script.Settings, x.request.GetSettings())
+	if err == nil && feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) {
+		err = x.keepScript(ctx, s)
 	}
-	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= x.maxStored() {
-		kept.Text = text
-		kept.Database = x.request.GetDatabase()
-		kept.Directory = x.request.GetDirectory()
+	if err == nil && given.independent {
+		err = x.planIndependent(ctx, s)
 	}
-	if kept.Lineages, err = x.lineagesOf(ctx, s); err != nil {
+	if err != nil {
 		return nil, err
 	}
 	return s, nil
 }
 
+// keepScript stores what the leader needs to plan a script again.
+func (x *submission) keepScript(ctx context.Context, s *stored) (err error) {
+	kept := s.script
+	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= x.maxStored() {
+		kept.Text = text
+		kept.Database = x.request.GetDatabase()
+		kept.Directory = x.request.GetDirectory()
+	}
+	kept.Lineages, err = x.lineagesOf(ctx, s)
+	return err
+}
+
 func digestOf(r *holdfastv1.SubmitSqlRequest) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q%s", r.GetText(), r.GetDatabase(), r.GetSettings()[bind.ModeSetting])))
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %q%s%s", r.GetText(), r.GetDatabase(), r.GetSettings()[bind.ModeSetting], r.GetSettings()[independentKey])))
 }
 
 func (x *submission) alive() bool {

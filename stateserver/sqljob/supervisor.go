@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -77,6 +78,10 @@ type supervisor struct {
 	registries map[string]*postgres.Registry
 	healer     healer
 	generation
+	keeper
+	// currentAt is the time of the last commit while the job was current. `sizes` has the bytes of its tables at measuredAt.
+	currentAt, measuredAt time.Time
+	sizes                 map[string]uint64
 }
 
 // generation is what a supervisor knows of the job's active generation.
@@ -84,17 +89,23 @@ type generation struct {
 	jobID string
 	// `plan` is nil if the job ends by itself.
 	plan     *stored
+	settings jobSettings
+	views    map[string]plannedView
 	progress progress
 	// `builds` is set until a generation without state has its first results.
 	builds bool
-	// `findings` is what the databases said at visitedAt, and `reported` what they were told. `unheard` is set if one did not answer.
+	// `findings` is what the databases said at visitedAt, and `reported` what they were told. `unheard` says why one did not answer.
 	findings  postgres.Findings
 	blockers  []string
-	unheard   bool
+	unheard   error
 	visitedAt time.Time
 	reported  *holdfastv1.ResultStatus
 	// `obstacle` says why the last repair has failed, and `lateness` why a recomputed view is late.
 	obstacle, lateness string
+	// No builds are changed before nextRevision.
+	nextRevision time.Time
+	// hasSettled is set once a checkpoint has been written. unusedSlot is then the result of keepsUnusedSlot.
+	hasSettled, unusedSlot bool
 }
 
 func (v *supervisor) run(ctx context.Context) {
@@ -103,20 +114,42 @@ func (v *supervisor) run(ctx context.Context) {
 		if err := v.look(ctx); err != nil {
 			v.log.Debug("the state of the results is not known", "err", err)
 		}
-		pause := superviseEvery
-		if v.reported.GetState() == jobview.Current {
-			pause = time.Second
-		}
-		_ = backoff.Sleep(ctx, pause) // the loop ends with ctx
+		v.rest(ctx)
 	}
 }
 
 func (v *supervisor) forget() {
 	v.service.statuses.Delete(v.jobID)
-	for _, registry := range v.registries {
-		registry.Close()
+	for gate := range v.registries {
+		v.hangUp(gate)
 	}
-	clear(v.registries)
+}
+
+func (v *supervisor) hangUp(gate string) {
+	v.registries[gate].Close()
+	delete(v.registries, gate)
+	v.declarer = nil
+	v.told = nil
+}
+
+// turnTo begins the supervision of a generation. A served job keeps its connection, or its views would look stopped for a moment.
+func (v *supervisor) turnTo(d *holdfastv1.JobDescription) (err error) {
+	next := generation{jobID: d.GetSummary().GetJobId(), plan: maintaining(d.GetSpec())}
+	next.builds = d.GetSummary().GetLatestCompletedCheckpoint() == 0
+	next.views = viewsOf(next.plan)
+	if next.plan != nil {
+		if next.settings, err = readSettings(next.plan.script.GetSettings(), next.plan.script.GetOverrides()); err != nil {
+			return err
+		}
+	}
+	if next.plan == nil || v.plan == nil || next.plan.script.GetDigest() != v.plan.script.GetDigest() || !next.plan.independent() {
+		v.forget()
+		v.keeper = keeper{}
+	}
+	v.service.statuses.Delete(v.jobID)
+	v.generation = next
+	v.read = postgres.Pulse{}
+	return nil
 }
 
 func (v *supervisor) look(ctx context.Context) (err error) {
@@ -125,22 +158,29 @@ func (v *supervisor) look(ctx context.Context) (err error) {
 	if d == nil || coordinator.Ended(d.GetSummary().GetStatus()) {
 		return err
 	}
-	if id := d.GetSummary().GetJobId(); id != v.jobID {
-		v.forget()
-		v.generation = generation{jobID: id, plan: maintaining(d.GetSpec()), builds: d.GetSummary().GetLatestCompletedCheckpoint() == 0}
+	if d.GetSummary().GetJobId() != v.jobID {
+		err = v.turnTo(d)
 	}
-	if v.plan == nil {
-		return nil
+	if err != nil || v.plan == nil {
+		return err
 	}
 	own, late := v.progress.status(d, time.Now())
 	v.builds = v.builds && own.State != jobview.Current
 	v.lateness = lateView(d, v.plan)
+	if v.currentAt.IsZero() || own.State == jobview.Current {
+		v.currentAt = v.progress.writtenAt
+	}
 	if time.Since(v.visitedAt) >= visitEvery || v.complete(own).State != v.reported.GetState() {
 		v.visit(ctx, own, late)
 	}
-	v.service.statuses.Store(v.jobID, v.complete(own))
+	if v.plan.buildGate() != nil {
+		err = v.keepViews(ctx, d, v.complete(own))
+	} else {
+		v.lag.note(d, "", time.Now())
+	}
+	v.service.statuses.Store(v.jobID, v.withViews(v.complete(own), d))
 	v.heal(ctx, d, own)
-	return nil
+	return err
 }
 
 // complete adds what the databases and the last repair have shown to the status that follows from the job's description.
@@ -148,7 +188,11 @@ func (v *supervisor) complete(own *holdfastv1.ResultStatus) *holdfastv1.ResultSt
 	s := proto.CloneOf(own)
 	switch {
 	case v.findings.Rival != nil:
-		return statusOf(jobview.Stopped, v.findings.Rival.Error())
+		s = statusOf(jobview.Stopped, v.findings.Rival.Error())
+		s.Standby = v.plan.serves()
+		return s
+	case v.plan.serves() && v.unheard != nil:
+		return statusOf(jobview.Delayed, v.unheard.Error())
 	case s.State == jobview.Current && len(v.findings.Doubts) > 0:
 		s = statusOf(jobview.Altered, strings.Join(v.findings.Doubts, "; "))
 	case s.State == jobview.Current && v.lateness != "":
@@ -174,21 +218,25 @@ func (v *supervisor) visit(ctx context.Context, own *holdfastv1.ResultStatus, la
 	defer cancel()
 	v.findings = postgres.Findings{}
 	v.blockers = nil
-	v.unheard = false
+	v.unheard = nil
 	var heard []*postgres.Registry
 	for _, gate := range v.plan.operators(writesDatabase) {
 		switch err := v.attend(ctx, gate, late); {
 		case err == nil:
 			heard = append(heard, v.registries[gate.Uid])
 		case !errors.Is(err, postgres.ErrNoRegistry):
-			v.unheard = true
+			v.unheard = err
 			v.log.Debug("a database cannot be told the state of the results", "err", err)
 		}
 	}
 	v.reported = v.complete(own)
 	v.visitedAt = time.Now()
+	var views map[string]*holdfastv1.ViewStatus
+	if v.plan.buildGate() != nil && !v.plan.serves() {
+		views = v.viewStatuses(v.reported)
+	}
 	for _, registry := range heard {
-		_ = registry.Report(ctx, v.reported.State, v.reported.Cause) // the next visit tries again
+		_ = registry.Report(ctx, v.reported.State, v.reported.Cause, views) // the next visit tries again
 	}
 }
 
@@ -200,14 +248,38 @@ func (v *supervisor) attend(ctx context.Context, gate *planv1.Operator, late str
 		}
 		v.registries[gate.Uid] = registry
 	}
+	if err := v.describeOwner(ctx, registry, gate); err != nil {
+		v.hangUp(gate.Uid)
+		return err
+	}
 	found, err := registry.Attend(ctx, func() bool { return activeJobs(v.node)[v.name] == v.jobID })
 	if err == nil && late != "" && v.blockers == nil {
 		v.blockers, err = registry.Blockers(ctx, late)
 	}
 	if err != nil && !errors.Is(err, postgres.ErrNoRegistry) {
-		registry.Close()
-		delete(v.registries, gate.Uid)
+		v.hangUp(gate.Uid)
+	} else {
+		v.measureTables(ctx, registry, gate)
+	}
+	if v.plan.independent() { // each doubt has become the problem of a build
+		found.Doubts = nil
 	}
 	v.findings.Add(found)
+	return err
+}
+
+// describeOwner tells the registry what the plan does not: the lag, and the independent views of a script that have no build.
+func (v *supervisor) describeOwner(ctx context.Context, registry *postgres.Registry, gate *planv1.Operator) (err error) {
+	owner := ownerOf(v.node, v.name, v.plan, gate)
+	owner.Lag = v.lag.since(v.lag.behind(v.rows[""].LSN), time.Now())
+	if v.plan.independent() && !owner.Serves {
+		var wanted []pgdeclare.View
+		wanted, err = v.declarerOf(registry).List(ctx)
+		owner.Results = nil
+		for _, w := range wanted {
+			owner.Results = append(owner.Results, &planv1.Result{Schema: w.Schema, Name: w.Name, Owned: true})
+		}
+	}
+	registry.SetOwner(owner)
 	return err
 }

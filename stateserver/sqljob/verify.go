@@ -126,7 +126,7 @@ func (v *verification) begin(ctx context.Context) (*pgverify.Comparison, error) 
 		return nil, err
 	}
 	comparison, err := pgverify.Begin(ctx, pgverify.Job{
-		Source: source, Env: v.catalog.table.Env, TimeZone: v.plan.Session.GetTimeZone(), Checkpoint: func() { v.node.Planned().RequestCheckpoint(ctx, name) },
+		Source: source, Env: v.catalog.table.Env, TimeZone: v.plan.Session.GetTimeZone(), Checkpoint: func() { _ = v.node.Planned().RequestCheckpoint(ctx, name) }, // a pending one does as well
 	})
 	now, unknown := v.node.Planned().Describe(ctx, name)
 	if errors.Is(err, pgverify.ErrBehind) && unknown == nil {

@@ -1,0 +1,209 @@
+package sqljob
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+)
+
+// revise submits a plan that needs no checks of its databases. It is grafted onto `earlier`, or starts without state if that is nil.
+func (x *submission) revise(ctx context.Context, next, earlier *stored) error {
+	x.grafts = true
+	request, err := x.requestFor(ctx, next)
+	if err != nil {
+		return err
+	}
+	x.continueBuilds(request, next, earlier)
+	if err := x.node.Planned().Check(ctx, request.Spec, false); err != nil {
+		return err
+	}
+	request.Fresh = earlier == nil && x.current != nil
+	if err := x.start(ctx, next, request); err != nil {
+		return err
+	}
+	x.awaitTakeOver(ctx)
+	return nil
+}
+
+// continueBuilds completes the submission of a plan that may have lost operators. Such a plan fits only the generation that it comes from.
+func (x *submission) continueBuilds(request *holdfastv1.SubmitRequest, next, earlier *stored) {
+	if earlier == nil || !x.grafts && next.buildGate() == nil {
+		return
+	}
+	if x.alive() && !x.current.GetLocked() { // naming the generation would pass a lock
+		request.ReplacesGeneration = x.current.GetSummary().GetGeneration()
+	}
+	kept := map[string]bool{}
+	for _, o := range request.Spec.Operators {
+		kept[o.Uid] = true
+		o.MaxParallelism = earlier.keyGroups
+	}
+	for _, o := range earlier.plan.Operators {
+		if !kept[o.Uid] {
+			request.DroppedStates = append(request.DroppedStates, o.Uid+"/*")
+		}
+	}
+}
+
+// planAlone plans one statement of a script.
+func (x *submission) planAlone(ctx context.Context, r *holdfastv1.SubmitSqlRequest, statement int) (*stored, error) {
+	request := x.planRequest(r)
+	request.Only = statement
+	script, err := plan.Compile(ctx, request)
+	if err != nil {
+		return nil, err
+	}
+	return &stored{plan: script.Plan}, nil
+}
+
+// planEach plans each result of a script alone. With `skips`, it leaves out those that are refused.
+func (x *submission) planEach(ctx context.Context, r *holdfastv1.SubmitSqlRequest, skips bool) (all []*stored, _ error) {
+	for _, statement := range bind.Results(r.GetText()) {
+		one, err := x.planAlone(ctx, r, statement.Number)
+		if err == nil {
+			all = append(all, one)
+		} else if !skips || !errors.As(err, new(*refusal.Error)) {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
+// planIndependent gives each view of a script a build of its own.
+func (x *submission) planIndependent(ctx context.Context, next *stored) error {
+	if slices.ContainsFunc(next.results(), func(r *planv1.Result) bool { return !r.Owned }) {
+		return fmt.Errorf("with %s, all results must be materialized views", independentKey)
+	}
+	views, err := x.planEach(ctx, x.request, false)
+	var additions []plan.Addition
+	for _, one := range views {
+		additions = append(additions, plan.Addition{Plan: one.plan, Build: &planv1.Build{}})
+	}
+	next.plan = plan.Graft(plan.NoViews(x.request.GetDatabase(), false), additions...)
+	if err = cmp.Or(err, x.checkVersion(next.plan)); err == nil && next.script.Text == "" {
+		return fmt.Errorf("with %s, the job must store its script, but this one is too long or has a secret", independentKey)
+	}
+	return err
+}
+
+// graftScript replaces the plan of a changed script by one that continues its unchanged results (rule Q80). It leaves the plan alone
+// if there are none, or if anything but materialized views has changed.
+func (x *submission) graftScript(ctx context.Context, next, earlier *stored) error {
+	if !x.mayGraft(next, earlier) {
+		return nil
+	}
+	was, err := x.planEach(ctx, requestOf(x.response.Name, earlier), true)
+	if err != nil {
+		return err
+	}
+	views, err := x.planEach(ctx, x.request, false)
+	if err != nil {
+		return err
+	}
+	base := &stored{plan: plan.WithBuilds(earlier.plan)}
+	changed := slices.DeleteFunc(slices.Clone(views), func(one *stored) bool {
+		return base.newest(one.results()[0]) != nil && slices.ContainsFunc(was, func(old *stored) bool { return continues(one.plan, old.plan) })
+	})
+	omitted := slices.DeleteFunc(base.results(), func(r *planv1.Result) bool { return next.newest(r) != nil })
+	touched := slices.Clone(omitted)
+	for _, one := range changed {
+		touched = append(touched, one.results()[0], cmp.Or(base.newest(one.results()[0]), one.results()[0]))
+	}
+	if len(changed) == len(views) || slices.ContainsFunc(touched, func(r *planv1.Result) bool { return !r.Owned }) {
+		return nil
+	}
+	if slices.ContainsFunc(touched, func(r *planv1.Result) bool { return base.newest(r) != nil }) { // state is dropped, as by a rebuild
+		if err := mayEnd(ctx, x.current); err != nil {
+			return err
+		}
+	}
+	next.plan = plan.Prune(plan.Graft(base.plan, additionsTo(base, changed)...), idsOf(omitted))
+	x.grafts = true
+	x.added = changed
+	if len(touched) == 0 {
+		next.plan = earlier.plan
+	}
+	return nil
+}
+
+func (x *submission) mayGraft(next, earlier *stored) bool {
+	if earlier == nil || earlier != x.before || continues(next.plan, earlier.plan) || !feature.SQLAnyView.EnabledAt(x.node.Link().ClusterVersion()) {
+		return false
+	}
+	hasLogin := func(o *planv1.Operator) bool {
+		return slices.ContainsFunc(next.operators(usesDatabase), func(now *planv1.Operator) bool {
+			return maps.Equal(connectorOf(now).GetProperties(), connectorOf(o).GetProperties())
+		})
+	}
+	keepsLogins := len(earlier.operators(func(o *planv1.Operator) bool { return usesDatabase(o) && !hasLogin(o) })) == 0
+	return keepsLogins && troubleOf(x.current) == noTrouble && !next.bounded() && !earlier.bounded() && next.independent() == earlier.independent()
+}
+
+func additionsTo(base *stored, views []*stored) (all []plan.Addition) {
+	for _, one := range views {
+		all = append(all, plan.Addition{Plan: one.plan, Build: &planv1.Build{Replaces: base.newest(one.results()[0]).GetBuild().GetId()}})
+	}
+	return all
+}
+
+func idsOf(results []*planv1.Result) (ids []string) {
+	for _, r := range results {
+		ids = append(ids, r.GetBuild().GetId())
+	}
+	return ids
+}
+
+// checkAdditions makes the checks of a job without state for the views that a graft adds.
+func (x *submission) checkAdditions(ctx context.Context) error {
+	for _, one := range x.added {
+		_, err := x.checkTables(ctx, one)
+		if err == nil {
+			err = x.checkHistory(ctx, one)
+		}
+		x.closeRegistries()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// repeatIndependent runs the script that a job with independent views has already. It builds the views whose tables were dropped.
+func (x *submission) repeatIndependent(ctx context.Context, same *stored) error {
+	views, err := x.planEach(ctx, x.request, true)
+	if err != nil {
+		return err
+	}
+	x.added = slices.DeleteFunc(views, func(one *stored) bool {
+		defer x.closeRegistries()
+		return !x.lacksView(ctx, one, true)
+	})
+	next := same
+	if len(x.added) > 0 {
+		x.grafts = true
+		next = &stored{plan: plan.Graft(plan.WithBuilds(same.plan), additionsTo(same, x.added)...), script: same.script}
+	}
+	if err := x.submit(ctx, next, same); err != nil || !x.response.Joined {
+		return err
+	}
+	return x.join(ctx, same)
+}
+
+// wasOvertaken reports whether the leader has changed the job's builds during the submission.
+func (x *submission) wasOvertaken(ctx context.Context) bool {
+	if x.before.buildGate() == nil {
+		return false
+	}
+	now, _ := x.node.Planned().Describe(ctx, x.response.Name) // the submission has an error already
+	return now != nil && now.GetSummary().GetJobId() != x.current.GetSummary().GetJobId()
+}

@@ -1,0 +1,122 @@
+package sqlserve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcatalog"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
+)
+
+// mostInlined limits the operators of a view that computes other views again. Beyond that, it follows their tables.
+const mostInlined = 32
+
+// Plan plans a view of the last List alone, and gives its tables the replica identity that they need.
+func (s *Views) Plan(ctx context.Context, v pgdeclare.View) (plan.Addition, error) {
+	db, err := pgcatalog.Over(ctx, s.Registry.Conn(), s.Database, s.Env)
+	if err != nil {
+		return plan.Addition{}, err
+	}
+	var p *planv1.Plan
+	err = db.ForView(ctx, v, func(own catalog.Database) (err error) {
+		p, err = s.planWithInputs(ctx, own, v)
+		return err
+	})
+	if err != nil {
+		return plan.Addition{}, err
+	}
+	declaration := &planv1.Declaration{Id: v.ID, Token: v.Token, Owner: v.Owner}
+	for _, o := range p.Operators {
+		declare(o, v, declaration)
+		if err := s.setIdentities(ctx, db, o.GetSource()); err != nil {
+			return plan.Addition{}, err
+		}
+	}
+	return plan.Addition{Plan: p, Build: &planv1.Build{Version: v.Version, Declaration: declaration}}, nil
+}
+
+// planWithInputs inlines the views that v reads, so that all change in one transaction. That must not change who runs them, or how.
+func (s *Views) planWithInputs(ctx context.Context, db catalog.Database, v pgdeclare.View) (*planv1.Plan, error) {
+	parts := s.withInputs(v, func(input pgdeclare.View) bool {
+		return input.Problem == "" && input.Mode != bind.Recomputed && input.Owner == v.Owner && maps.Equal(input.Settings, v.Settings)
+	})
+	if len(parts) > 1 && v.Mode != bind.Recomputed {
+		p, err := s.compile(ctx, db, parts, bind.Incremental)
+		if err == nil && len(p.Operators) <= mostInlined || err != nil && !errors.As(err, new(*refusal.Error)) {
+			return p, err
+		}
+	}
+	return s.compile(ctx, db, []pgdeclare.View{v}, v.Mode)
+}
+
+// compile plans the last of some views. No text of a user is in the script, apart from quoted names.
+func (s *Views) compile(ctx context.Context, db catalog.Database, views []pgdeclare.View, mode string) (*planv1.Plan, error) {
+	var text strings.Builder
+	for _, v := range views {
+		fmt.Fprintf(&text, "CREATE MATERIALIZED VIEW %s AS SELECT * FROM %s;\n", postgres.QualifiedName(v.Schema, v.Name), v.Definition)
+	}
+	script, err := plan.Compile(ctx, plan.Request{Text: text.String(), Database: s.Database, Catalog: oneDatabase{db}, Mode: mode, Only: len(views), Declared: true})
+	if err != nil {
+		return nil, err
+	}
+	return script.Plan, nil
+}
+
+// oneDatabase is a catalog that reaches nothing but the served database.
+type oneDatabase struct{ db catalog.Database }
+
+// Database implements [catalog.Catalog].
+func (c oneDatabase) Database(context.Context, map[string]string) (catalog.Database, error) {
+	return c.db, nil
+}
+
+// FileColumns implements [catalog.Catalog].
+func (oneDatabase) FileColumns(context.Context, *planv1.Connector) ([]*planv1.Column, error) {
+	return nil, refusal.Unsupported(-1, "a function with the name of one that reads files", "")
+}
+
+// declare makes an operator act as the owner of its view.
+func declare(o *planv1.Operator, v pgdeclare.View, declaration *planv1.Declaration) {
+	if d := o.GetDelegate(); d != nil {
+		d.Declaration = declaration
+	}
+	for _, q := range o.GetSource().GetRecomputation().GetQueries() {
+		q.Declaration = declaration
+	}
+	if views := o.GetSource().GetViews(); views[v.Definition] != "" {
+		views[v.Definition] = "" // this plan continues until that of a new definition has caught up
+	}
+	for _, r := range o.GetGate().GetResults() { // the table has only the query's columns
+		r.Key = nil
+		r.Unique = false
+		r.Surrogate = false
+	}
+}
+
+func (s *Views) setIdentities(ctx context.Context, db *pgcatalog.Database, source *planv1.Source) error {
+	for _, r := range source.GetRelations() {
+		if !r.Changes || len(r.Key) > 0 {
+			continue
+		}
+		t, err := db.Table(ctx, r.Schema, r.Name)
+		if err != nil {
+			return err
+		}
+		if t == nil || !t.MayGetIdentity {
+			continue
+		}
+		if err := s.Registry.LendIdentity(ctx, t.QuotedName()); err != nil {
+			return fmt.Errorf("the table %q has no primary key, and could not get REPLICA IDENTITY FULL yet: %w", r.Name, err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,81 @@
+// Package sqlserve gives a SQL job the views that its database declares (rule Q86 of internal/sql/DESIGN.md). It lists and plans them, and
+// reports on them. Package sqljob maintains them as it does the independent views of a script.
+package sqlserve
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
+)
+
+// Views are the declared views of one database. All methods use the connection of the registry.
+type Views struct {
+	Registry *postgres.Registry
+	// Database has the properties of the connector.
+	Database map[string]string
+	Env      *connector.Env
+	// `listed` has the views of the last List by their ids.
+	listed map[string]pgdeclare.View
+}
+
+// List returns the views. The version of each includes those of the views that it reads.
+func (s *Views) List(ctx context.Context) ([]pgdeclare.View, error) {
+	all, err := pgdeclare.List(ctx, s.Registry.Conn())
+	s.listed = map[string]pgdeclare.View{}
+	for _, v := range all {
+		s.listed[v.ID] = v
+	}
+	for i, v := range all {
+		hash := sha256.New()
+		for _, part := range s.withInputs(v, func(pgdeclare.View) bool { return true }) {
+			fmt.Fprintln(hash, part.ID, part.Version, part.Problem != "")
+		}
+		all[i].Version = fmt.Sprintf("%.8x", hash.Sum(nil))
+	}
+	return all, err
+}
+
+// withInputs returns a view after the views that it reads, as far as `descends` is true for them. Each comes after its own inputs.
+func (s *Views) withInputs(last pgdeclare.View, descends func(pgdeclare.View) bool) (all []pgdeclare.View) {
+	seen := map[string]bool{}
+	var visit func(pgdeclare.View)
+	visit = func(v pgdeclare.View) {
+		seen[v.ID] = true
+		for _, id := range v.Inputs {
+			if input, ok := s.listed[id]; ok && !seen[id] && descends(input) {
+				visit(input)
+			}
+		}
+		all = append(all, v)
+	}
+	visit(last)
+	return all
+}
+
+// Follows returns the ids of the views whose tables a build reads. `premises` may be nil.
+func (s *Views) Follows(v pgdeclare.View, premises *planv1.Premises) (ids []string) {
+	isInlined := func(input pgdeclare.View) bool { return premises.GetViews()[input.Definition] != "" }
+	for _, part := range s.withInputs(v, isInlined) {
+		for _, id := range part.Inputs {
+			if !isInlined(s.listed[id]) && !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
+		}
+	}
+	return ids
+}
+
+// Report stores the status of the views of the last List.
+func (s *Views) Report(ctx context.Context, all []pgdeclare.Status) error {
+	all = slices.Clone(all)
+	for i, status := range all {
+		all[i].Version = s.listed[status.ID].Version
+	}
+	return pgdeclare.Report(ctx, s.Registry.Conn(), all)
+}
