@@ -103,6 +103,7 @@ nav:
           - docs/reference/sql-operation.md
           - docs/reference/sql-functions.md
           - docs/reference/sql-delegation.md
+          - docs/reference/sql-deployment.md
       - Connectors:
           - docs/reference/kafka.md
           - docs/reference/files.md

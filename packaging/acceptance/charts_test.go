@@ -20,6 +20,7 @@ import (
 // The charts, as `make packages` has them.
 func clusterChart(t *testing.T) string { return result(t, "holdfast-[0-9]*.tgz") }
 func jobChart(t *testing.T) string     { return result(t, "holdfast-job-*.tgz") }
+func serveChart(t *testing.T) string   { return result(t, "holdfast-serve-*.tgz") }
 
 // example returns the flag for a file of values that a chart comes with.
 func example(chart, name string) string {
@@ -96,6 +97,8 @@ func TestCharts_DecodeStrictly(t *testing.T) {
 		"issuer":  {[]string{cluster, withImage, example("holdfast", "tls"), "--set=tls.issuerRef.name=ours,nodes.join=true"}, always + " Certificate"},
 		"job":     {[]string{job, example("holdfast-job", "checkpoint"), "--set=cluster.tls=false"}, "Deployment"},
 		"sidecar": {[]string{job, example("holdfast-job", "sidecar")}, "Deployment PodDisruptionBudget"},
+		"serve":   {[]string{serveChart(t), withImage, "--set=database.secret=shop,storage.persistent=false"}, "StatefulSet"},
+		"standby": {[]string{serveChart(t), example("holdfast-serve", "standby")}, "StatefulSet PodMonitor PrometheusRule"},
 		"machine": {[]string{job, example("holdfast-job", "checkpoint"), "--set=agent.mode=machine,parallelism=auto,replicas=3"}, "Deployment PodDisruptionBudget"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -147,6 +150,7 @@ func TestCharts_WrongValuesAreNamed(t *testing.T) {
 		"no place for secrets":              cluster("config.s3.secret-key=x"),
 		"set access.restricted":             cluster("access.administrators={ann}"),
 		"anybody can join":                  cluster("access.restricted=true,tls.source=none"),
+		"database.secret is not set":        {serveChart(t), withImage},
 		"/jobName":                          job("jobName=<img>"),
 		"image.tag is not set":              job("image.tag="),
 		"needs as many processes":           job("parallelism=4,replicas=2"),

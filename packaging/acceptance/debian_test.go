@@ -120,7 +120,7 @@ const installDeb = "dpkg --install /mnt/holdfast_*_" + runtime.GOARCH + ".deb"
 func TestDeb_UnitsRunTheExample(t *testing.T) {
 	s := newSystem(t)
 	s.run(installDeb)
-	if said := s.run("systemd-analyze verify holdfastd.service holdfast-job@example.service 2>&1"); said != "" {
+	if said := s.run("systemd-analyze verify holdfastd.service holdfast-job@example.service holdfast-serve@example.service 2>&1"); said != "" {
 		t.Errorf("systemd-analyze verify: %s", said)
 	}
 	s.run("holdfast config check /etc/holdfast/holdfast.yaml")
@@ -157,6 +157,18 @@ func TestDeb_UnitsRunTheExample(t *testing.T) {
 	s.run(`systemctl enable holdfastd holdfast-job@example; dpkg --purge holdfast
 		test ! -e /usr/bin/holdfastd -a ! -e /etc/holdfast -a -s /var/lib/holdfast/raft.db
 		test -z "$(find /etc/systemd -name 'holdfast*')"`)
+}
+
+func TestDeb_ServeWaitsForItsDatabase(t *testing.T) {
+	s := newSystem(t)
+	s.run(installDeb)
+	u := s.readUnit("/lib/systemd/system/holdfast-serve@.service", "example")
+	serve := s.start(u)
+	until(t, "serve to wait", func() error {
+		_, err := try("grep", "waiting for the database", filepath.Join(s.logs, "holdfast-serve.log"))
+		return err
+	})
+	s.stop(u, serve)
 }
 
 // The steps are those of docs/deployment.md.
@@ -233,7 +245,7 @@ func TestRPM_InstallsAndGoes(t *testing.T) {
 	rpm := result(t, "*."+map[string]string{"amd64": "x86_64", "arm64": "aarch64"}[runtime.GOARCH]+".rpm")
 	run(t, "rpm", "--root", s.root, "--install", "--nodeps", rpm)
 	run(t, "rpm", "--root", s.root, "--verify", "--nodeps", "holdfast")
-	if said := s.run("systemd-analyze verify holdfastd.service holdfast-job@example.service 2>&1"); said != "" {
+	if said := s.run("systemd-analyze verify holdfastd.service holdfast-job@example.service holdfast-serve@example.service 2>&1"); said != "" {
 		t.Errorf("systemd-analyze verify: %s", said)
 	}
 	s.hasManual("fpath+=/usr/share/zsh/site-functions")

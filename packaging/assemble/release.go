@@ -130,7 +130,7 @@ func (r *release) writeArchive(name, directory string, files tree) error {
 
 // writeCharts writes each chart as `helm package` would, but for the times of its files.
 func (r *release) writeCharts() error {
-	for _, name := range []string{"holdfast", "holdfast-job"} {
+	for _, name := range []string{"holdfast", "holdfast-job", "holdfast-serve"} {
 		files, err := readTree(filepath.Join(r.source, "packaging", "charts", name))
 		if err != nil {
 			return err

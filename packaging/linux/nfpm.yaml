@@ -30,10 +30,12 @@ contents:
   - {src: linux/*.service, dst: /usr/lib/systemd/system/, packager: rpm}
   - {dst: /etc/holdfast, type: dir}
   - {dst: /etc/holdfast/jobs, type: dir}
+  - {dst: /etc/holdfast/serve, type: dir}
   - {src: linux/holdfast.yaml, dst: /etc/holdfast/holdfast.yaml, type: config|noreplace}
   # systemd reads these, as root. They may have secrets.
   - {src: linux/node.env, dst: /etc/holdfast/node.env, type: config|noreplace, file_info: {mode: 0o600}}
   - {src: linux/example.env, dst: /etc/holdfast/jobs/example.env, type: config|noreplace, file_info: {mode: 0o600}}
+  - {src: linux/serve.env, dst: /etc/holdfast/serve/example.env, type: config|noreplace, file_info: {mode: 0o600}}
 
 scripts:
   postinstall: linux/postinstall.sh

@@ -3,7 +3,7 @@
 # the nodes of a cluster must restart one after the other.
 set -e
 
-for user in holdfast holdfast-job; do
+for user in holdfast holdfast-job holdfast-serve; do
   getent group "$user" >/dev/null || groupadd --system "$user"
   getent passwd "$user" >/dev/null ||
     useradd --system --gid "$user" --home-dir "/var/lib/$user" --no-create-home --shell /usr/sbin/nologin "$user"

@@ -3,7 +3,7 @@
 set -e
 
 case $1 in
-  purge | 0) rm -f /etc/systemd/system/*.wants/holdfastd.service /etc/systemd/system/*.wants/holdfast-job@*.service ;;
+  purge | 0) rm -f /etc/systemd/system/*.wants/holdfastd.service /etc/systemd/system/*.wants/holdfast-job@*.service /etc/systemd/system/*.wants/holdfast-serve@*.service ;;
 esac
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true

@@ -4,5 +4,5 @@ set -e
 
 case $1 in remove | 0) ;; *) exit 0 ;; esac
 if [ -d /run/systemd/system ]; then
-  systemctl stop 'holdfast-job@*.service' holdfastd.service || true
+  systemctl stop 'holdfast-job@*.service' 'holdfast-serve@*.service' holdfastd.service || true
 fi
