@@ -19,7 +19,8 @@ var (
 	// `views` has the tables that Holdfast has created (rule K25). A dump stores a regclass by its name. The token is that of the last
 	// release, and the sink id that of its marker.
 	views     = ownTable{"holdfast_views", "name text PRIMARY KEY, relation regclass NOT NULL, job text NOT NULL, token text, sink text", allPrivileges}
-	positions = ownTable{"holdfast_positions", "job text, source text, lsn pg_lsn, committed_at timestamptz NOT NULL, now timestamptz, PRIMARY KEY (job, source)", allPrivileges}
+	positions = ownTable{"holdfast_positions", "job text, source text, lsn pg_lsn, committed_at timestamptz NOT NULL, now timestamptz, " +
+		"read_lsn pg_lsn, follows text[], PRIMARY KEY (job, source)", allPrivileges}
 )
 
 // catalogTimeout bounds a statement of the planner.

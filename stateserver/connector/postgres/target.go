@@ -33,6 +33,7 @@ type target struct {
 	// lacksLedger is set once the user has been told that the ledger cannot be created.
 	lacksLedger bool
 	size        statementSize
+	samples     samples
 	// waitingSince is when the current commit first waited for another sink, or zero.
 	waitingSince time.Time
 	pace         pace

@@ -123,7 +123,8 @@ func (c *Comparison) takeSnapshots(ctx context.Context) error {
 
 // awaitViews returns with a snapshot in which the views are exactly at a position, or with errPassed.
 func (c *Comparison) awaitViews(ctx context.Context, position string) error {
-	const compared = "SELECT sign(lsn - $1::pg_lsn) FROM holdfast_positions WHERE job = $2 AND source = $3"
+	// The column read_lsn may be missing. It is ahead of lsn if the job follows the tables of another job.
+	const compared = "SELECT sign(greatest(lsn, (to_jsonb(p) ->> 'read_lsn')::pg_lsn) - $1::pg_lsn) FROM holdfast_positions p WHERE job = $2 AND source = $3"
 	owner := c.job.Source.Owner
 	for began, asked := time.Now(), time.Now(); time.Since(began) < arrivalLimit; {
 		if err := cmp.Or(backoff.Sleep(ctx, pollEvery), restart(ctx, c.views, "")); err != nil {
