@@ -21,6 +21,8 @@ type sample struct {
 	Upstream *uint64
 	// Jobs names them. It is nil if the source follows another database.
 	Jobs []string
+	// Served is set if the source follows a view that the database declares.
+	Served bool
 }
 
 // samples has the samples of each source, oldest first. They hold only for one connection, because the next may reach another server.
@@ -65,21 +67,26 @@ const sampleQuery = `WITH RECURSIVE here AS (
 )
 SELECT json_build_object('End', pg_current_wal_insert_lsn() - '0/0'::pg_lsn, 'Jobs', (SELECT ARRAY(TABLE upstream ORDER BY 1) FROM here), 'Upstream', (
 	SELECT min(CASE WHEN p.job IS NULL THEN '0/0' WHEN job IN (TABLE downstream) THEN greatest(lsn, read_lsn) ELSE lsn END - '0/0'::pg_lsn)
-	FROM upstream LEFT JOIN positions p USING (job) WHERE read_lsn IS NULL OR follows IS NOT NULL))`
+	FROM upstream LEFT JOIN positions p USING (job) WHERE read_lsn IS NULL OR follows IS NOT NULL), 'Served', ` + followsServed + ")"
 
-// sample looks at the jobs whose tables a source follows.
+// sample looks at the jobs whose tables a source follows. A view that is behind has a position too, in the log of the first database.
 func (t *target) sample(ctx context.Context, source string) (s sample, _ error) {
-	i := slices.IndexFunc(t.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == source })
+	i := slices.IndexFunc(t.Operators, func(o *holdfastv1.Operator) bool {
+		return o.Uid == source || plannedName.MatchString(source) && o.GetSource().GetConnector() == "postgres"
+	})
 	if i < 0 {
 		return s, nil
 	}
-	spec := t.Operators[i].GetSource()
-	tables := slices.DeleteFunc(append([]string{}, spec.GetTopics()...), func(name string) bool { return !plannedName.MatchString(name) })
-	r := t.db.query(ctx, sampleQuery, t.JobName, source, jsonOf(tables), fmt.Sprint(t.isAt(spec.GetProperties())))
-	if r.Err != nil {
-		return s, r.Err
+	o, tables := t.Operators[i], []string{}
+	for _, name := range o.GetSource().GetTopics() {
+		if o.Uid == source && plannedName.MatchString(name) {
+			tables = append(tables, name)
+		}
 	}
-	err := json.Unmarshal(r.Rows[0][0], &s)
+	err := t.decode(ctx, &s, sampleQuery, t.JobName, o.Uid, jsonOf(tables), fmt.Sprint(t.isAt(o.GetSource().GetProperties())))
+	if err == nil && s.Served {
+		err = t.addServed(ctx, &s, tables)
+	}
 	return s, err
 }
 
@@ -91,4 +98,69 @@ func (t *target) isAt(properties map[string]string) bool {
 	}
 	database, err := login.Parse()
 	return err == nil && database.Place() == t.Place()
+}
+
+// followsServed is the condition that one of `tables` is a served view. Reading holdfast.standings runs its owner's code, so that owner
+// must already be able to act as the user or as the database's owner.
+const followsServed = `EXISTS (SELECT FROM tables t JOIN pg_trigger ON tgrelid = t.oid AND tgname = 'holdfast_guard' JOIN pg_proc f ON f.oid = tgfoid
+	JOIN pg_namespace n ON n.oid = pronamespace AND nspname = 'holdfast' JOIN pg_class s ON relnamespace = n.oid AND relname = 'standings'
+	WHERE has_schema_privilege(n.oid, 'USAGE') AND has_table_privilege(s.oid, 'SELECT') AND (pg_has_role(relowner, current_user, 'MEMBER')
+		OR pg_has_role(relowner, (SELECT datdba FROM pg_database WHERE datname = current_database()), 'MEMBER')))`
+
+const servedQuery = `SELECT json_build_object('End', pg_current_wal_insert_lsn() - '0/0'::pg_lsn,
+	'Inputs', json_agg(id) FILTER (WHERE $1::jsonb ? concat('"', replace(schema, '"', '""'), '"."', replace(name, '"', '""'), '"')),
+	'Views', json_object_agg(id, json_build_object('Read', lsn - '0/0'::pg_lsn, 'Follows', follows))) FROM holdfast.standings`
+
+// servedViews has the served views by their ids. Inputs lists those that a source follows.
+type servedViews struct {
+	End    uint64
+	Inputs []string
+	Views  map[string]struct {
+		Read    uint64
+		Follows []string
+	}
+	// `reached` has the results of `position` for single views.
+	reached map[string]uint64
+}
+
+// position returns the least position of some views. A served view says only how far it has read, so it is sampled like a source.
+func (v *servedViews) position(t *target, ids []string) uint64 {
+	least := uint64(math.MaxUint64)
+	for _, id := range ids {
+		if _, done := v.reached[id]; !done {
+			view := v.Views[id]
+			v.reached[id] = view.Read
+			if len(view.Follows) > 0 {
+				limit, known := t.samples.limit(t.db, "view "+id, sample{End: v.End, Upstream: new(v.position(t, view.Follows))}, view.Read)
+				if !known {
+					limit = 0
+				}
+				v.reached[id] = min(limit, view.Read)
+			}
+		}
+		least = min(least, v.reached[id])
+	}
+	return least
+}
+
+// addServed adds the served views among some tables to a sample.
+func (t *target) addServed(ctx context.Context, s *sample, tables []string) error {
+	served := servedViews{reached: map[string]uint64{}}
+	if err := t.decode(ctx, &served, servedQuery, jsonOf(tables)); err != nil {
+		return err
+	}
+	s.End = served.End
+	if position := served.position(t, served.Inputs); s.Upstream == nil || position < *s.Upstream {
+		s.Upstream = &position
+	}
+	return nil
+}
+
+// decode runs a query whose only value is JSON.
+func (t *target) decode(ctx context.Context, to any, sql string, args ...string) error {
+	r := t.db.query(ctx, sql, args...)
+	if r.Err != nil {
+		return r.Err
+	}
+	return json.Unmarshal(r.Rows[0][0], to)
 }
