@@ -69,7 +69,7 @@ may use the files below the current directory. The password comes from the URL, 
 	flags.BoolVar(&c.remove, "remove", false, "end the job of --name, and drop its state and its replication slot, but not its results")
 	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
 	core.DataRootFlag(cmd, &c.dataRoots)
-	cmd.AddCommand(serveCommand(app), healthCommand(app), checkCommand(app), verifyCommand(app))
+	cmd.AddCommand(serveCommand(app), healthCommand(app), schemaCommand(app), checkCommand(app), verifyCommand(app))
 	cmd.RunE = app.Do(func(ctx context.Context, args []string) error {
 		request, err := c.request(args, cmd.InOrStdin())
 		if err != nil {
