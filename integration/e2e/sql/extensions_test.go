@@ -3,6 +3,7 @@ package sql
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -38,14 +39,11 @@ func (v delegatingView) start(t testing.TB, rows int) *rig {
 	return r
 }
 
-// change changes 100 rows that are spread over the table, and waits for the view. Each round takes other rows.
+// change changes 100 rows that are spread over the table. Each round takes other rows.
 func (v delegatingView) change(r *rig, rows, round int) {
 	_, err := r.session.query(r.t.Context(), fmt.Sprintf(`UPDATE t SET (s, x) = (SELECT s, %s FROM md5(t.s) s)
 		WHERE id = ANY (ARRAY(SELECT generate_series(1 + %d, %d, %[3]d / 100)))`, v.value, round, rows))
 	require.NoError(r.t, err)
-	end, err := r.session.query(r.t.Context(), "SELECT pg_current_wal_lsn()")
-	require.NoError(r.t, err)
-	r.await("the change", fmt.Sprintf("SELECT bool_and(lsn >= '%s') FROM holdfast_positions", end))
 }
 
 func TestExtensions_AreIncremental(t *testing.T) {
@@ -62,25 +60,50 @@ func TestExtensions_AreIncremental(t *testing.T) {
 	}
 }
 
-// BenchmarkDelegation changes tables of two sizes by turns. It reports the median processor time of the node and the database, from
-// the update until the view has it. Each change has a checkpoint of its own, so no cost is spread over several.
+// costs returns the milliseconds of processor time that the node and the database of two rigs take for each step, in several rounds.
+// Steps are further apart than checkpoints, so no cost is spread over several. Nothing polls meanwhile, since that would cost more.
+func costs(rigs [2]*rig, rounds int, step func()) (all [2][]float64) {
+	const steps, pause = 3, 333 * time.Millisecond
+	measure := func(i int, work func()) {
+		r := rigs[i]
+		all[i] = append(all[i], 1000*processorTime(r.t, []int{r.cluster.Pid(0), r.db.Pid()}, work).Seconds()/steps)
+	}
+	round := func() {
+		for range steps {
+			step()
+			<-time.After(pause)
+		}
+	}
+	for range rounds {
+		measure(0, func() { measure(1, round) })
+	}
+	return all
+}
+
+// BenchmarkDelegation changes tables of two sizes at the same time, so that other load on the machine affects both alike.
 func BenchmarkDelegation(b *testing.B) {
-	const rounds = 21
-	sizes := []int{10_000, 100_000}
+	const few, many, warmUp, rounds = 10_000, 100_000, 2, 13
 	for _, v := range delegatingViews {
 		b.Run(v.name, func(b *testing.B) {
-			rigs := []*rig{v.start(b, sizes[0]), v.start(b, sizes[1])}
-			var costs [2][]float64
-			for round := range rounds {
-				for i, r := range rigs {
-					spent := processorTime(b, []int{r.cluster.Pid(0), r.db.Pid()}, func() { v.change(r, sizes[i], round) })
-					costs[i] = append(costs[i], 1000*spent.Seconds())
-				}
+			large := v.start(b, many)
+			rigs := [2]*rig{v.start(b, few), large}
+			changes := 0
+			busy := costs(rigs, warmUp+rounds, func() {
+				v.change(rigs[0], few, changes)
+				v.change(rigs[1], many, changes)
+				changes++
+			})
+			idle := costs(rigs, 3, func() {})
+			var ratios []float64
+			for i := warmUp; i < warmUp+rounds; i++ {
+				ratios = append(ratios, busy[1][i]/busy[0][i])
 			}
+			b.ReportMetric(quantile(ratios, 0.25), "ratio-p25")
+			b.ReportMetric(quantile(ratios, 0.5), "ratio")
+			b.ReportMetric(quantile(ratios, 0.75), "ratio-p75")
 			for i, size := range []string{"small", "large"} {
-				b.ReportMetric(quantile(costs[i], 0.25), size+"-ms-p25")
-				b.ReportMetric(quantile(costs[i], 0.5), size+"-ms")
-				b.ReportMetric(quantile(costs[i], 0.75), size+"-ms-p75")
+				b.ReportMetric(quantile(busy[i][warmUp:], 0.5), size+"-ms")
+				b.ReportMetric(quantile(idle[i], 0.5), size+"-idle-ms")
 				rigs[i].expect("all changes", sameRows("v", v.query))
 			}
 		})
