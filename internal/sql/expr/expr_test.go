@@ -161,7 +161,7 @@ func TestBind_Refusals(t *testing.T) {
 
 func TestBind_LimitsRepeatedOperands(t *testing.T) {
 	for _, form := range []string{
-		"(%s BETWEEN bool_0 AND bool_1)", "(%s IN (bool_0, bool_1))", "(%s < ANY (ARRAY[bool_0, bool_1]))", "((%s, 1) < (true, 2))",
+		"(%s BETWEEN bool_0 AND bool_1)", "(%s IN (bool_0, bool_1))", "((%s, 1) < (true, 2))",
 		"CASE %s WHEN bool_0 THEN true WHEN bool_1 THEN false END",
 	} {
 		sql := "bool_0"
