@@ -239,6 +239,28 @@ def sql() -> str:
     return "\n\n".join([origin("sql"), markdown(["a transaction changes", *loads.values()], rows), summary])
 
 
+def sql_modes() -> str:
+    """Delegating views on tenfold tables, and the database's time for recomputed views."""
+    measured = benchmarks("sql-modes")
+    views = {
+        "PostGIS": "a filter and a projection with PostGIS",
+        "pgvector": "the ten nearest vectors with pgvector",
+        "tsvector": "`to_tsvector`",
+        "PLpgSQL": "sums of a PL/pgSQL function",
+        "min": "`min` of all texts, in `en_US.UTF-8`",
+    }
+    rows = []
+    for name, title in views.items():
+        m = measured[name]
+        factor = f"× {number(m['ratio'])} ({number(m['ratio-p25'])} to {number(m['ratio-p75'])})"
+        rows.append([title, cell(m["small-idle-ms"], "ms"), cell(m["small-ms"], "ms"), factor])
+    summary = (
+        f"By the database's log over 40 seconds, a recomputed view whose table keeps changing takes {measured['jobs1']['share']:.3f} of one "
+        f"connection's time. Two such jobs together take {measured['jobs2']['share']:.3f}. `sql.recompute.share` is 0.1."
+    )
+    return "\n\n".join([origin("sql-modes"), markdown(["view", "without a change", "10,000 rows", "100,000 rows"], rows), summary])
+
+
 def languages() -> str:
     """Failover, and the cost of an idle and of a restored job, in each language."""
     if not (report := result("languages")):
@@ -381,6 +403,7 @@ def main() -> None:
             "flink": flink(),
             "python": python(),
             "sql": sql(),
+            "sql-modes": sql_modes(),
             "sql-nexmark": sql_nexmark(),
             "tpch": tpch(),
             "connectors": connectors(),
