@@ -99,6 +99,7 @@ nav:
       - SQL:
           - docs/reference/sql.md
           - docs/reference/sql-time.md
+          - docs/reference/sql-declared-views.md
           - docs/reference/sql-modes.md
           - docs/reference/sql-operation.md
           - docs/reference/sql-functions.md

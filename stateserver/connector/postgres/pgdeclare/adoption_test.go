@@ -59,7 +59,9 @@ func adoptionRefusals(r *rig) {
 	r.must(adopt)
 	r.refuses("ALTER TABLE m ENABLE ROW LEVEL SECURITY"+restore, "row security")
 	r.refuses("ALTER TABLE m ADD CHECK (n > 0)"+restore, "m_n_check")
-	r.refuses("CREATE MATERIALIZED VIEW above AS TABLE m"+restore, "Adopt that view too")
+	r.refuses("CREATE MATERIALIZED VIEW above AS TABLE m"+restore, "cascade => true")
+	r.expect("BEGIN; CREATE MATERIALIZED VIEW above AS TABLE m; SELECT holdfast.restore_view('m', true); SELECT count(*) FROM above", "3")
+	r.must("ROLLBACK")
 	r.refuses("UPDATE orders SET cents = 0"+restore, "with_data => false")
 
 	v := r.view("m")

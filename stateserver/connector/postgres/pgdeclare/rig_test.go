@@ -20,7 +20,7 @@ import (
 
 // TestDeclared runs each case in a database of its own. The job's user `app` is a member of alice, and not of bob.
 func TestDeclared(t *testing.T) {
-	server := postgrestest.Start(t)
+	server := postgrestest.Start(t, "password_encryption=scram-sha-256")
 	server.Query(t, fmt.Sprintf(`RESET ROLE; CREATE USER alice PASSWORD '%s' ROLE app; CREATE USER bob PASSWORD '%[1]s';
 		GRANT ALL ON SCHEMA public TO PUBLIC; SET ROLE app;
 		CREATE TABLE orders (id int PRIMARY KEY, country text, cents numeric); INSERT INTO orders VALUES (1, 'de', 10), (2, 'de', 5), (3, 'fr', 7);

@@ -21,7 +21,9 @@ const version = 1
 var files embed.FS
 
 // topics has the files that install.sql includes. Views and functions in the language SQL must follow what they use.
-var topics = []string{"bookkeeping", "names", "owners", "guard", "declarations", "rows", "attachments", "views", "adoption", "job", "status", "wait", "interface"}
+var topics = []string{
+	"bookkeeping", "names", "owners", "guard", "declarations", "rows", "changes", "attachments", "views", "adoption", "job", "status", "wait", "interface",
+}
 
 // Script returns one statement that installs or migrates the schema holdfast. It leaves a newer version alone.
 func Script() string {

@@ -82,7 +82,7 @@ func randomWrites(r *rig) {
 // D4: the changes exceed the memory, and each insert comes before the delete that makes room for it.
 func largeWrites(r *rig) {
 	r.as("alice").must(createRevenue + "CREATE UNIQUE INDEX ON revenue (cents)")
-	const count = 6000
+	const count = 400
 	rows := func(prefix string) (all []string) {
 		for i := range count {
 			all = append(all, fmt.Sprint(prefix, strings.Repeat("x", commitBytes/count), "|", i))
@@ -92,9 +92,9 @@ func largeWrites(r *rig) {
 	v := r.view("revenue")
 	const summary = "SELECT left(country, 1), count(*) FROM revenue GROUP BY 1"
 	require.NoError(r.t, r.write(v, slices.Concat(rows("+z"), []string{"clear"}, rows("+a"), rows("+b"), rows("-a"))...))
-	r.expect(summary, "b|6000")
+	r.expect(summary, "b|400")
 	require.NoError(r.t, r.write(v, slices.Concat(rows("+c"), rows("-b"))...))
-	r.expect(summary, "c|6000")
+	r.expect(summary, "c|400")
 	written := r.must("SELECT DISTINCT xmin::text FROM revenue")
 	require.NoError(r.t, r.write(v, append([]string{"clear"}, rows("+c")...)...))
 	r.expect("SELECT DISTINCT xmin::text FROM revenue", written)
@@ -122,7 +122,10 @@ func BenchmarkHundredViews(b *testing.B) {
 				}
 			})
 		}
-		measure("List", func() { r.view("v1") })
+		measure("List", func() {
+			r.must("SELECT pg_current_xact_id()")
+			r.view("v1")
+		})
 		measure("Report", func() { require.NoError(b, Report(b.Context(), r.job.pg, reports)) })
 		measure("Views", func() { r.must("TABLE holdfast.views") })
 		round := 0

@@ -33,8 +33,30 @@ type View struct {
 	Problem string
 }
 
-// List returns the declared views, sorted by ID. It locks none of the users' relations, and runs none of their code.
+// List returns the declared views, sorted by ID. It locks none of the users' relations, and runs none of their code. The caller must
+// not change their Settings or Inputs, because the connection remembers them until any transaction of the server has written.
 func List(ctx context.Context, pg *pgconn.PgConn) ([]View, error) {
+	type listing struct {
+		snapshot string
+		views    []View
+	}
+	const key = "pgdeclare.List"
+	var snapshot string
+	if err := get(ctx, pg, &snapshot, "SELECT to_json(pg_current_snapshot()) WHERE pg_current_xact_id_if_assigned() IS NULL"); err != nil {
+		return nil, err
+	}
+	if last, _ := pg.CustomData()[key].(listing); snapshot != "" && snapshot == last.snapshot {
+		return slices.Clone(last.views), nil
+	}
+	views, err := readViews(ctx, pg)
+	if err != nil {
+		return nil, err
+	}
+	pg.CustomData()[key] = listing{snapshot, views}
+	return slices.Clone(views), nil
+}
+
+func readViews(ctx context.Context, pg *pgconn.PgConn) ([]View, error) {
 	var listed []struct {
 		View
 		Options string

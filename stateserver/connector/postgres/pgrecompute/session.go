@@ -27,7 +27,7 @@ func ask(ctx context.Context, pg *pgconn.PgConn, sql string, args ...string) (st
 		params = append(params, []byte(arg))
 	}
 	r := pg.ExecParams(ctx, sql, params, nil, nil, nil).Read()
-	if len(r.Rows) == 0 {
+	if len(r.Rows) == 0 || len(r.Rows[0]) == 0 {
 		return "", r.Err
 	}
 	return string(r.Rows[0][0]), r.Err

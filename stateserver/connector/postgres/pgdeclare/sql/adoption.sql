@@ -107,12 +107,14 @@ BEGIN
     RETURN successor;
 END $$;
 
-CREATE OR REPLACE FUNCTION holdfast.drop_replaced(kind text, replaced regclass[], successors regclass[]) RETURNS void
+CREATE OR REPLACE FUNCTION holdfast.drop_replaced(replaced regclass[], successors regclass[]) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     obstacles text;
 BEGIN
-    EXECUTE format('DROP %s %s', kind, array_to_string(replaced, ', '));
+    FOR i IN REVERSE cardinality(replaced) .. 1 LOOP
+        EXECUTE format('DROP %s %s', (pg_identify_object('pg_class'::regclass, replaced[i], 0)).type, replaced[i]);
+    END LOOP;
 EXCEPTION WHEN dependent_objects_still_exist THEN
     GET STACKED DIAGNOSTICS obstacles = PG_EXCEPTION_DETAIL;
     FOR i IN 1 .. cardinality(replaced) LOOP
@@ -158,7 +160,7 @@ BEGIN
         END IF;
     END LOOP;
     PERFORM holdfast.run_steps(queries);
-    PERFORM holdfast.drop_replaced('MATERIALIZED VIEW', replaced, successors);
+    PERFORM holdfast.drop_replaced(replaced, successors);
     PERFORM holdfast.run_steps(attachments);
     FOR i IN 1 .. cardinality(replaced) LOOP
         EXECUTE format('ALTER VIEW %s OWNER TO %s', definitions[i], holdfast.owner_of(successors[i]));
@@ -173,30 +175,40 @@ BEGIN
     END LOOP;
 END $$;
 
-CREATE OR REPLACE FUNCTION holdfast.restore(target regclass, cascade boolean, with_data boolean) RETURNS void
-LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
+-- A materialized view cannot be pointed at a successor, so one that reads a replaced relation is created again too.
+CREATE OR REPLACE FUNCTION holdfast.restore(target regclass, cascade boolean, with_data boolean, schemas name[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
     declared holdfast.declarations := holdfast.lock_declaration(target);
     replaced regclass[];
     successors regclass[];
     creations jsonb[];
     settings jsonb[];
+    populated boolean[];
     definitions regclass[];
     queries jsonb[];
     attachments jsonb[];
+    readers regclass[];
+    c record;
 BEGIN
-    replaced := ARRAY(SELECT relation FROM holdfast.downstream(target) JOIN holdfast.declarations USING (relation)
-        WHERE relation = target OR cascade ORDER BY depth, name);
-    queries := holdfast.prepare_swap(replaced, 'Adopt that view too, and restore both with cascade => true.');
+    FOR c IN SELECT relation, relkind, relispopulated FROM holdfast.downstream(target) JOIN pg_class ON oid = relation ORDER BY depth, relname LOOP
+        IF c.relation = target OR cascade AND (c.relkind = 'r' OR c.relkind = 'm' AND c.relation = ANY (readers)) THEN
+            replaced := replaced || c.relation;
+            populated := populated || c.relispopulated;
+            readers := readers || ARRAY(SELECT holdfast.readers(c.relation));
+        END IF;
+    END LOOP;
+    queries := holdfast.prepare_swap(replaced, 'Pass cascade => true to create and refresh it again.');
     FOR i IN 1 .. cardinality(replaced) LOOP
-        declared := holdfast.declaration(replaced[i]);
+        SELECT * INTO declared FROM holdfast.declarations WHERE relation = replaced[i];
         IF NOT declared.defined THEN
             PERFORM holdfast.refuse_damage(replaced[i], declared.problem);
         END IF;
         definitions[i] := declared.definition;
-        settings[i] := declared.options::jsonb -> 'settings';
-        creations[i] := holdfast.query_step(format('CREATE MATERIALIZED VIEW %s (%s) %s',
-            replaced[i], holdfast.column_list(replaced[i]), holdfast.storage_of(replaced[i])), declared.definition, 'WITH NO DATA');
+        settings[i] := coalesce(declared.options::jsonb -> 'settings', holdfast.settings(schemas));
+        creations[i] := holdfast.query_step(
+            format('CREATE MATERIALIZED VIEW %s (%s) %s', replaced[i], holdfast.column_list(replaced[i]), holdfast.storage_of(replaced[i])),
+            coalesce(declared.definition, replaced[i]), 'WITH NO DATA');
         attachments := attachments || holdfast.attachments(replaced[i], 'MATERIALIZED VIEW');
     END LOOP;
     FOR i IN 1 .. cardinality(replaced) LOOP
@@ -204,10 +216,10 @@ BEGIN
     END LOOP;
     PERFORM holdfast.run_steps(queries);
     EXECUTE format('DROP VIEW %s', array_to_string(definitions, ', '));
-    PERFORM holdfast.drop_replaced('TABLE', replaced, successors);
+    PERFORM holdfast.drop_replaced(replaced, successors);
     PERFORM holdfast.run_steps(attachments);
     FOR i IN 1 .. cardinality(replaced) LOOP
-        EXIT WHEN NOT with_data;
+        CONTINUE WHEN NOT (with_data AND populated[i]);
         BEGIN
             PERFORM holdfast.run_as(holdfast.owner_of(successors[i]), format('REFRESH MATERIALIZED VIEW %s', successors[i]), settings[i]);
         EXCEPTION WHEN object_not_in_prerequisite_state THEN

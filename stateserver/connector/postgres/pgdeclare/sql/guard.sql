@@ -1,8 +1,13 @@
 -- The guard is the trigger that refuses other writes to the table of a view.
 
+-- A writer names the table and its own depth among triggers in a setting, which counts only if the writer is the owner.
 CREATE OR REPLACE FUNCTION holdfast.guard() RETURNS trigger
 LANGUAGE plpgsql AS $$
 BEGIN
+    IF pg_catalog.texteq(pg_catalog.current_setting('holdfast.writing', true), pg_catalog.concat(TG_RELID, '/', pg_catalog.pg_trigger_depth()))
+        AND (SELECT pg_catalog.pg_has_role(relowner, 'USAGE') FROM pg_catalog.pg_class WHERE oid OPERATOR(pg_catalog.=) TG_RELID) THEN
+        RETURN NULL;
+    END IF;
     PERFORM holdfast.check_write(TG_RELID::pg_catalog.regclass, TG_OP, pg_catalog.current_setting('search_path'));
     RETURN NULL;
 END $$;
@@ -10,11 +15,8 @@ END $$;
 CREATE OR REPLACE FUNCTION holdfast.check_write(relation regclass, operation text, path text) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
-    owns boolean := (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = relation);
+    owns boolean := pg_has_role(holdfast.owner_of(relation), 'USAGE');
 BEGIN
-    IF owns AND current_setting('holdfast.writing', true) = concat(relation::oid, '/', pg_trigger_depth()) THEN
-        RETURN;
-    END IF;
     -- These are the settings of a dump. One with only data meets the guard, and replaces the token in the only way that works meanwhile.
     IF owns AND operation = 'INSERT' AND path = '' AND current_setting('row_security') = 'off' AND current_setting('check_function_bodies') = 'off' THEN
         EXECUTE format('ALTER TRIGGER holdfast_guard ON %s RENAME TO holdfast_restoring', relation);

@@ -22,7 +22,7 @@ $$;
 
 CREATE OR REPLACE FUNCTION holdfast.restore_view(name text, cascade boolean = false, with_data boolean = true)
 RETURNS void LANGUAGE sql AS $$
-    SELECT holdfast.restore(holdfast.find(name, pg_catalog.current_schemas(false), false), cascade, with_data)
+    SELECT holdfast.restore(holdfast.find(name, pg_catalog.current_schemas(false), false), cascade, with_data, pg_catalog.current_schemas(false))
 $$;
 
 CREATE OR REPLACE FUNCTION holdfast.wait(name text, timeout interval = '1 minute')
