@@ -84,3 +84,15 @@ func TestStacked_CyclesAndOtherServersDoNotStall(t *testing.T) {
 	r.jobs = r.jobs[1:]
 	r.awaitCurrent("a write")
 }
+
+func TestStacked_PositionWaitsForServedViews(t *testing.T) {
+	r := newStackedRig(t)
+	r.cluster.CommandLine().Must("sql", "serve", "--database", r.db.URL(), "--password", "${env:HOLDFAST_SECRET_PG}",
+		"--set", "execution.checkpointing.dir="+r.cluster.CheckpointDir("serve"))
+	r.db.Query(t, "SELECT holdfast.create_view('base', 'TABLE t'); SELECT holdfast.create_view('middle', 'TABLE base', mode => 'recomputed')")
+	r.db.Query(t, "SELECT holdfast.wait('middle')")
+	r.submit("top", "CREATE MATERIALIZED VIEW top AS TABLE middle")
+	r.repeat(0, func() string { return "SELECT holdfast.wait('middle')" }) // an idle served job would move only once a minute
+	r.expectOwnWrite(func(string) {})
+	r.expectPositionToWait()
+}
