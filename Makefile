@@ -417,6 +417,10 @@ $(TOOLS)/promtool: scripts/promtool.sh
 venv-formats: ## the independent readers and writers of formats, in the cache of tools
 	@scripts/formats-python.sh >/dev/null
 
+.PHONY: venv-migrations
+venv-migrations: ## Alembic, Django and dbt for the tests of their recipes, build/venv-migrations
+	@scripts/venv.sh build/venv-migrations integration/e2e/migrations/requirements.txt
+
 .PHONY: postgres
 postgres: ## PostgreSQL and PgBouncer for the tests, unpacked into build/postgres
 	@scripts/postgres.sh >/dev/null

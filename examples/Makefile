@@ -15,7 +15,7 @@ typescript: node_modules/.installed
 	$(MAKE) -C ../clients/typescript build
 
 lint: python typescript ## style and types of Python and TypeScript
-	$(PYTHON) -m ruff check --config ../clients/python/pyproject.toml --config 'lint.isort.known-first-party=["holdfast"]' */job.py
+	$(PYTHON) -m ruff check --config ../clients/python/pyproject.toml --config 'lint.isort.known-first-party=["holdfast"]' */job.py migrations
 	for job in */job.py; do PYTHONPATH=../clients/python $(PYTHON) -m mypy --strict $$job || exit; done
 	$(BIN)/tsc
 	$(BIN)/biome check --error-on-warnings --config-path=../clients/typescript */job.ts

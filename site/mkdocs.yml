@@ -57,6 +57,7 @@ nav:
       - Write a job:
           - docs/state.md
           - docs/time.md
+          - docs/sql-migrations.md
           - docs/sql-in-programs.md
           - docs/failed-records.md
           - docs/queries.md

@@ -178,6 +178,7 @@ var rotationGroups = []group{
 	{name: "e2e", tier: rotation, part: 3, packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e"), tests: "^TestProcess_Kills$", variant: true, needs: list("programs")},
 	{name: "examples", tier: rotation, packages: list("integration/e2e/cookbook"), needs: slices.Concat(cluster, list("recipes"))},
+	{name: "examples", tier: rotation, part: 4, packages: list("integration/e2e/migrations"), needs: list("programs", "postgres", "migrations")},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e/..."), needs: cluster},
 
 	{

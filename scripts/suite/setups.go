@@ -27,6 +27,7 @@ var setUps = map[string]setUp{
 	"typescript":  {command: "make -C clients/typescript build", sources: []string{"clients/typescript"}},
 	"recipes":     {command: "make -C examples", needs: []string{"python", "java", "typescript"}, sources: []string{"examples"}},
 	"formats":     {command: "make venv-formats"},
+	"migrations":  {command: "make venv-migrations", sources: []string{"examples/migrations"}},
 	"postgres":    {command: "make postgres"},
 	"buf":         {command: "make build/tools/buf"},
 	"linter":      {command: "make build/tools/golangci-lint"},

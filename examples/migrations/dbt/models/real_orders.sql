@@ -1,0 +1,1 @@
+SELECT country, cents FROM {{ source('shop', 'orders') }} WHERE country NOT LIKE 'test%'

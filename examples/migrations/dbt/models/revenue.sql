@@ -1,0 +1,3 @@
+{{ config(materialized='holdfast_view', indexes=[{'columns': ['country'], 'unique': true}]) }}
+
+SELECT country, sum(cents) AS cents FROM {{ ref('real_orders') }} WHERE country <> '' GROUP BY 1

@@ -1,0 +1,5 @@
+sources:
+  - name: shop
+    schema: public
+    tables:
+      - name: orders
