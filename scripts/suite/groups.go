@@ -76,6 +76,10 @@ var commitGroups = []group{
 		name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Shop_)",
 		env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "postgres"),
 	},
+	{
+		name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), tests: "^TestServed$", flags: list("-histories=1", "-seed=2"),
+		needs: list("programs", "postgres"),
+	},
 	{name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), flags: list("-parallel=4"), needs: list("programs", "postgres")},
 	{
 		name: "upgrade", tier: everyCommit, packages: list("compat/stores"), tests: "RollingUpgrade",
@@ -135,6 +139,10 @@ var clientInputs = list("clients", "proto", "compat", "docs", "examples", "inter
 
 var rotationGroups = []group{
 	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres"), limit: 30 * time.Minute},
+	{
+		name: "served", tier: rotation, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,
+		flags: list("-histories=8", "-seed=3", "-parallel=4"), needs: list("programs", "postgres"),
+	},
 	{name: "site", tier: rotation, part: 5, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
 	{name: "modules", tier: rotation, part: 5, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},

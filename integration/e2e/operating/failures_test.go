@@ -3,6 +3,7 @@ package operating
 import (
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/require"
 )
@@ -46,13 +47,18 @@ func (h *history) killDatabase() {
 func (h *history) failOver() {
 	standby := h.db.StartReplica()
 	standby.Kill()
-	h.take(pick(h, harmless...))
+	views, lost := slices.Clone(h.views), harmless
+	if h.served {
+		lost = changes
+	}
+	h.take(pick(h, lost...))
 	h.write()
 	h.expectCurrent()
 	h.db.Kill()
 	standby.MoveTo(h.db.Address)
 	standby.Promote()
 	h.db = standby
+	h.views = views
 }
 
 func (h *history) dump(flags ...string) (file string) {

@@ -30,20 +30,24 @@ func mistake(name, statement, cause, remedy string) step {
 	}}
 }
 
-// After these, the queries are still valid.
-var harmless = []step{
-	migration("widen a varchar", "ALTER TABLE customers ALTER country TYPE varchar(#); UPDATE customers SET country = repeat('x', #) WHERE id = 2"),
+// PostgreSQL allows these under a materialized view.
+var compatible = []step{
 	migration("drop or set NOT NULL", "ALTER TABLE orders ALTER cents DROP NOT NULL; UPDATE orders SET cents = NULL WHERE id % 7 = 0",
 		"UPDATE orders SET cents = 1 WHERE cents IS NULL; ALTER TABLE orders ALTER cents SET NOT NULL"),
-	migration("change the type of a key", "ALTER TABLE orders ALTER id TYPE bigint", "ALTER TABLE orders ALTER id TYPE int"),
-	migration("change the type of a value", "ALTER TABLE orders ALTER cents TYPE bigint", "ALTER TABLE orders ALTER cents TYPE numeric(12, 2) USING cents * 1.5"),
 	migration("add a column or a label", "ALTER TABLE orders ADD unused_# int DEFAULT 1", "ALTER TYPE state ADD VALUE 'label #' BEFORE 'paid'"),
-	migration("replace a column", "ALTER TABLE orders DROP parts; ALTER TABLE orders ADD parts smallint NOT NULL DEFAULT 1; UPDATE orders SET parts = 2 WHERE id % 4 = 0"),
-	migration("replace a view", "CREATE OR REPLACE VIEW served AS SELECT * FROM regions WHERE customer <> 2 + # % 3"),
-	migration("replace a table", `CREATE TABLE next (LIKE orders INCLUDING ALL); INSERT INTO next SELECT * FROM orders WHERE id % 9 > 0;
-		DROP TABLE orders; ALTER TABLE next RENAME TO orders`),
+	migration("replace a plain view", "CREATE OR REPLACE VIEW served AS SELECT * FROM regions WHERE customer <> 2 + # % 3"),
 	migration("truncate a table", "TRUNCATE orders; INSERT INTO orders (id, customer, cents) VALUES (1, 1, #)"),
 }
+
+// After these, the queries are still valid.
+var harmless = append([]step{
+	migration("widen a varchar", "ALTER TABLE customers ALTER country TYPE varchar(#); UPDATE customers SET country = repeat('x', #) WHERE id = 2"),
+	migration("change the type of a key", "ALTER TABLE orders ALTER id TYPE bigint", "ALTER TABLE orders ALTER id TYPE int"),
+	migration("change the type of a value", "ALTER TABLE orders ALTER cents TYPE bigint", "ALTER TABLE orders ALTER cents TYPE numeric(12, 2) USING cents * 1.5"),
+	migration("replace a column", "ALTER TABLE orders DROP parts; ALTER TABLE orders ADD parts smallint NOT NULL DEFAULT 1; UPDATE orders SET parts = 2 WHERE id % 4 = 0"),
+	migration("replace a table", `CREATE TABLE next (LIKE orders INCLUDING ALL); INSERT INTO next SELECT * FROM orders WHERE id % 9 > 0;
+		DROP TABLE orders; ALTER TABLE next RENAME TO orders`),
+}, compatible...)
 
 var migrations = append([]step{
 	mistake("rename a column", "ALTER TABLE orders RENAME cents TO amount", "cents", "ALTER TABLE orders RENAME amount TO cents"),

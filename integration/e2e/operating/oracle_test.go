@@ -35,6 +35,10 @@ func compare(s *session, v view) error {
 
 // complaints returns what the database says of the script's views, unless they are current.
 func (h *history) complaints() string {
+	if h.served {
+		said, _ := h.admin.query(servedComplaints)
+		return said
+	}
 	said, _ := h.admin.query("SELECT concat_ws(' ', name, state, error) FROM holdfast_status WHERE state <> 'current' AND schema = 'public' AND name IN ('revenue', 'names')")
 	return said // release 0.4.0 has no status
 }
@@ -58,6 +62,10 @@ func (h *history) expectEqual(s *session, views ...view) {
 
 func (h *history) expectCurrent() {
 	h.t.Helper()
+	if h.served {
+		h.expectServed(h.app)
+		return
+	}
 	h.expectEqual(h.admin, h.views...)
 	h.until("the status to be current", func() error {
 		if said := h.complaints(); said != "" {
