@@ -206,6 +206,9 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	}, cfg.Logger, s.node.Now)
 	s.exporter = leader.NewExporter(s.node, s.lead, s.directories, s.states.Source, s.publishers.DeleteTopics, s.log)
 	s.upstream = upstream.NewWatcher(s.node, s.lead.Leads, cfg.Connectors, s.log)
+	if cfg.SQL != nil {
+		s.upstream.Known = cfg.SQL.Slot
+	}
 	s.admin = admin.New(s.node, admin.Config{
 		States: s.states, Storages: cfg.Storages, Connectors: cfg.Connectors, Publishers: s.publishers, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.describeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets, Inspect: s.sessions.Inspect,

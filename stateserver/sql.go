@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/admin"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 )
 
@@ -19,6 +20,8 @@ type SQL interface {
 	Run(ctx context.Context)
 	// Status returns the state of a job's results, or nil. It must not be changed.
 	Status(view *coordinator.View, jobID string) *holdfastv1.ResultStatus
+	// Slot returns the replication slot of a served job, if this node has lately visited it.
+	Slot(job string) (connector.Slot, bool)
 }
 
 // Link returns the node's access to the log.

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // `checkpoint` begins the next checkpoint when one is due, or aborts a pending checkpoint that has expired.
@@ -80,10 +81,16 @@ func (d *Driver) restingSubtasks(now time.Time, j *internalv1.Job) int {
 func (d *Driver) Rests(now time.Time, view *coordinator.View) bool {
 	return !slices.ContainsFunc(view.JobRecords(), func(j *internalv1.Job) bool {
 		if j.Status == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
-			return d.restingSubtasks(now, j) == 0
+			return d.restingSubtasks(now, j) == 0 && !awaitsRequest(j)
 		}
 		return !coordinator.Ended(j.Status)
 	})
+}
+
+// awaitsRequest reports whether a SQL job has nothing to do until a checkpoint is requested, or until seconds have passed.
+func awaitsRequest(j *internalv1.Job) bool {
+	const rareMs = 5000
+	return traits.IsSQL(j.Spec) && j.Pending == nil && j.Spec.Checkpoint.GetIntervalMs() >= rareMs
 }
 
 // needsCheckpoints reports whether a job makes progress at checkpoints, even without records.

@@ -30,6 +30,8 @@ type keeper struct {
 	// `setbacks` has the views that have lately needed another build, by their ids.
 	setbacks map[string]*setback
 	lag      lagMeter
+	// commonLag is the lag of the views that have the job's position.
+	commonLag time.Duration
 	// askedAt is when the leader last asked for a checkpoint, and tidiedAt when it last cleaned up in the database.
 	askedAt, tidiedAt time.Time
 }
@@ -146,24 +148,6 @@ func (v *supervisor) takePulse(ctx context.Context) (postgres.Pulse, error) {
 	ctx, cancel := context.WithTimeout(ctx, visitLimit)
 	defer cancel()
 	return registry.Pulse(ctx)
-}
-
-// tidy removes what earlier jobs and dropped views have left in a served database. Its next call tries again after an error.
-func (v *supervisor) tidy(ctx context.Context, registry *postgres.Registry) {
-	const tidyEvery = 5 * time.Second
-	if !v.plan.serves() || v.findings.Rival != nil || time.Since(v.tidiedAt) < tidyEvery {
-		return
-	}
-	v.tidiedAt = time.Now()
-	ctx, cancel := context.WithTimeout(ctx, visitLimit)
-	defer cancel()
-	_ = registry.ReturnIdentities(ctx, inputsOf(v.plan))
-	strays, _ := registry.Strays(ctx)
-	for _, s := range strays {
-		if !s.Active {
-			_ = registry.DropSlot(ctx, s.Name)
-		}
-	}
 }
 
 // endOfLog returns a position after all commits that the last List has seen.

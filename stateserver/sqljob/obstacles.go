@@ -7,8 +7,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // This file says which jobs and views Verify cannot compare with their database.
@@ -65,7 +67,7 @@ func sourceOfView(parts []*planv1.Operator, gate *planv1.Operator, r *planv1.Res
 		case o.GetClock() != nil:
 			return nil, "it uses now(), which has another value in the database"
 		case o.GetSource().GetRecomputation() != nil:
-			return nil, "it is recomputed, so it has the database's own answer of an earlier moment"
+			return nil, isRecomputed
 		case c == nil:
 		case o.GetSource().GetEncoding() != planv1.Encoding_ENCODING_TUPLES:
 			return nil, fmt.Sprintf("it reads %s from a topic or from files, which the database does not have", o.GetSource().GetRelations()[0].GetName())
@@ -114,4 +116,19 @@ func caveatsOf(parts []*planv1.Operator) (caveats []string) {
 		caveats = append(caveats, "the query depends on an order, and among tied rows PostgreSQL may choose differently")
 	}
 	return caveats
+}
+
+const isRecomputed = "it is recomputed, so it has the database's own answer of an earlier moment"
+
+// obstacleOfBuild says why a view may not have the position of its job, or returns "".
+func (v *verification) obstacleOfBuild(r *planv1.Result) string {
+	if plan.ViewOf(v.plan, r).Query != nil {
+		return isRecomputed
+	}
+	for _, s := range v.job.GetSummary().GetResults().GetViews() {
+		if r.Build != nil && s.Name == nameOf(r) && s.State != jobview.Current && s.State != jobview.Altered {
+			return fmt.Sprintf("its state is %s: %s", s.State, s.Cause)
+		}
+	}
+	return ""
 }

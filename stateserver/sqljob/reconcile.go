@@ -46,6 +46,7 @@ func (v *supervisor) reconcile(ctx context.Context, d *holdfastv1.JobDescription
 	if hasCandidate(d) || time.Now().Before(v.nextRevision) {
 		return
 	}
+	v.tidy(ctx, registry)
 	if !v.hasSettled && v.progress.written > v.progress.impeded {
 		v.hasSettled = true
 		v.node.Planned().Forget(ctx, v.name) // or each change of a view would keep a whole state
@@ -66,7 +67,6 @@ func (v *supervisor) reconcile(ctx context.Context, d *holdfastv1.JobDescription
 		}
 	}
 	if !r.afresh && len(r.broken)+len(r.ended)+len(r.additions) == 0 && !v.unusedSlot {
-		v.tidy(ctx, registry)
 		return
 	}
 	if err := r.submit(ctx); err != nil {

@@ -50,6 +50,8 @@ type Service struct {
 	cfg Config
 	// `statuses` has the *holdfastv1.ResultStatus of each supervised job, by its id.
 	statuses sync.Map
+	// `slots` has the visitedSlot of each served job, by its name.
+	slots sync.Map
 }
 
 // New creates the service.

@@ -120,6 +120,7 @@ func (v *supervisor) run(ctx context.Context) {
 
 func (v *supervisor) forget() {
 	v.service.statuses.Delete(v.jobID)
+	v.service.slots.Delete(v.name)
 	for gate := range v.registries {
 		v.hangUp(gate)
 	}
@@ -271,7 +272,7 @@ func (v *supervisor) attend(ctx context.Context, gate *planv1.Operator, late str
 // describeOwner tells the registry what the plan does not: the lag, and the independent views of a script that have no build.
 func (v *supervisor) describeOwner(ctx context.Context, registry *postgres.Registry, gate *planv1.Operator) (err error) {
 	owner := ownerOf(v.node, v.name, v.plan, gate)
-	owner.Lag = v.lag.since(v.lag.behind(v.rows[""].LSN), time.Now())
+	owner.Lag = v.commonLag
 	if v.plan.independent() && !owner.Serves {
 		var wanted []pgdeclare.View
 		wanted, err = v.declarerOf(registry).List(ctx)

@@ -17,6 +17,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgverify"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
+	"github.com/holdfast-io/holdfast/stateserver/sqlserve"
 )
 
 const (
@@ -90,7 +91,7 @@ func (v *verification) run(ctx context.Context, maxRows int) (err error) {
 	if err != nil {
 		return err
 	}
-	comparison, err := v.begin(ctx)
+	comparison, err := v.begin(ctx, db)
 	if err != nil {
 		return err
 	}
@@ -101,10 +102,14 @@ func (v *verification) run(ctx context.Context, maxRows int) (err error) {
 
 func (v *verification) addResult(gate *planv1.Operator, side int) {
 	result := gate.GetGate().GetResults()[side]
+	if result.Build != nil && result != v.newest(result) {
+		return
+	}
 	report := &holdfastv1.VerifiedView{Name: strings.TrimPrefix(result.Schema+"."+cmp.Or(result.Name, "SELECT"), ".")}
 	v.response.Views = append(v.response.Views, report)
 	parts := partsBefore(v.plan, gate, side)
 	source, obstacle := sourceOfView(parts, gate, result)
+	obstacle = cmp.Or(obstacle, v.obstacleOfBuild(result))
 	if obstacle == "" && cmp.Or(v.source, source) != source {
 		obstacle = "it reads another server than the first view does"
 	}
@@ -119,14 +124,19 @@ func (v *verification) addResult(gate *planv1.Operator, side int) {
 }
 
 // begin takes the snapshots, and then checks that the job is still the same and has skipped nothing.
-func (v *verification) begin(ctx context.Context) (*pgverify.Comparison, error) {
+func (v *verification) begin(ctx context.Context, db catalog.Database) (*pgverify.Comparison, error) {
 	name := v.catalog.job
 	source, err := sourceSpec(v.node, name, v.source)
 	if err != nil {
 		return nil, err
 	}
+	series, zone := "", cmp.Or(v.comparable[0].GetBuild().GetSession(), v.plan.Session).GetTimeZone()
+	if v.serves() {
+		series, zone = v.buildGate().GetGate().GetSeries(), db.Info().Session.GetTimeZone()
+	}
 	comparison, err := pgverify.Begin(ctx, pgverify.Job{
-		Source: source, Env: v.catalog.table.Env, TimeZone: v.plan.Session.GetTimeZone(), Checkpoint: func() { _ = v.node.Planned().RequestCheckpoint(ctx, name) }, // a pending one does as well
+		Source: source, Env: v.catalog.table.Env, TimeZone: zone, Series: series,
+		Checkpoint: func() { _ = v.node.Planned().RequestCheckpoint(ctx, name) }, // a pending one does as well
 	})
 	now, unknown := v.node.Planned().Describe(ctx, name)
 	if errors.Is(err, pgverify.ErrBehind) && unknown == nil {
@@ -142,6 +152,7 @@ func (v *verification) begin(ctx context.Context) (*pgverify.Comparison, error) 
 		comparison.Close()
 		return nil, err
 	}
+	v.job = now
 	return comparison, nil
 }
 
@@ -158,9 +169,17 @@ func (v *verification) compare(ctx context.Context, comparison *pgverify.Compari
 		}
 		return t, err
 	}
+	definitionsOf, err := v.definitions(ctx, db.Info().Settings)
+	if err != nil {
+		return err
+	}
 	room := maxShown
 	for _, view := range v.comparable {
-		question, err := plan.ForDatabase(v.script.Definitions, db.Info().Schema, view.Result, find)
+		definitions, obstacle := definitionsOf(view.Result)
+		if view.report.Obstacle = cmp.Or(obstacle, v.obstacleOfBuild(view.Result)); view.report.Obstacle != "" {
+			continue
+		}
+		question, err := plan.ForDatabase(definitions, db.Info().Schema, view.Result, find)
 		if err != nil {
 			view.report.Obstacle = err.Error()
 			continue
@@ -174,4 +193,19 @@ func (v *verification) compare(ctx context.Context, comparison *pgverify.Compari
 		room -= len(view.report.Differences)
 	}
 	return nil
+}
+
+// definitions returns a function that gives the statements which define a view, or else why the job may not run them.
+func (v *verification) definitions(ctx context.Context, settings map[string]string) (func(*planv1.Result) (text, obstacle string), error) {
+	if !v.serves() {
+		return func(*planv1.Result) (string, string) { return v.script.Definitions, "" }, nil
+	}
+	registry, err := openRegistry(ctx, v.node, v.catalog.job, v.stored, v.buildGate())
+	if err != nil {
+		return nil, err
+	}
+	defer registry.Close()
+	declared, planned := &sqlserve.Views{Registry: registry}, viewsOf(v.stored)
+	_, err = declared.List(ctx)
+	return func(r *planv1.Result) (string, string) { return declared.Definitions(r, planned[viewID(r)].premises, settings) }, err
 }

@@ -68,6 +68,7 @@ func (v *supervisor) assess(d *holdfastv1.JobDescription, own *holdfastv1.Result
 	now, earlier := time.Now(), map[string]viewState{}
 	v.lag.readUntil = cmp.Or(v.lag.readUntil, v.rows[""].CommittedAt)
 	v.lag.note(d, v.pulse.Flushed, now)
+	v.commonLag = v.lag.since(v.lag.behind(v.rows[""].LSN), now)
 	for _, s := range v.states {
 		earlier[s.ID] = s
 	}

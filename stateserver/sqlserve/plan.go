@@ -58,13 +58,18 @@ func (s *Views) planWithInputs(ctx context.Context, db catalog.Database, v pgdec
 	return s.compile(ctx, db, []pgdeclare.View{v}, v.Mode)
 }
 
-// compile plans the last of some views. No text of a user is in the script, apart from quoted names.
-func (s *Views) compile(ctx context.Context, db catalog.Database, views []pgdeclare.View, mode string) (*planv1.Plan, error) {
+// scriptOf returns a script with some views. It has no text of a user, apart from quoted names.
+func scriptOf(views []pgdeclare.View) string {
 	var text strings.Builder
 	for _, v := range views {
 		fmt.Fprintf(&text, "CREATE MATERIALIZED VIEW %s AS SELECT * FROM %s;\n", postgres.QualifiedName(v.Schema, v.Name), v.Definition)
 	}
-	script, err := plan.Compile(ctx, plan.Request{Text: text.String(), Database: s.Database, Catalog: oneDatabase{db}, Mode: mode, Only: len(views), Declared: true})
+	return text.String()
+}
+
+// compile plans the last of some views.
+func (s *Views) compile(ctx context.Context, db catalog.Database, views []pgdeclare.View, mode string) (*planv1.Plan, error) {
+	script, err := plan.Compile(ctx, plan.Request{Text: scriptOf(views), Database: s.Database, Catalog: oneDatabase{db}, Mode: mode, Only: len(views), Declared: true})
 	if err != nil {
 		return nil, err
 	}

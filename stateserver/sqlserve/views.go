@@ -6,6 +6,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"slices"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -60,7 +61,7 @@ func (s *Views) withInputs(last pgdeclare.View, descends func(pgdeclare.View) bo
 
 // Follows returns the ids of the views whose tables a build reads. `premises` may be nil.
 func (s *Views) Follows(v pgdeclare.View, premises *planv1.Premises) (ids []string) {
-	isInlined := func(input pgdeclare.View) bool { return premises.GetViews()[input.Definition] != "" }
+	isInlined := inlinedBy(premises)
 	for _, part := range s.withInputs(v, isInlined) {
 		for _, id := range part.Inputs {
 			if !isInlined(s.listed[id]) && !slices.Contains(ids, id) {
@@ -69,6 +70,27 @@ func (s *Views) Follows(v pgdeclare.View, premises *planv1.Premises) (ids []stri
 		}
 	}
 	return ids
+}
+
+func inlinedBy(premises *planv1.Premises) func(pgdeclare.View) bool {
+	return func(input pgdeclare.View) bool { return premises.GetViews()[input.Definition] != "" }
+}
+
+// Definitions returns the script that a build computes, or else why the job's user cannot run it under some settings. It needs no open
+// connection, and gives the result its present name.
+func (s *Views) Definitions(r *planv1.Result, premises *planv1.Premises, settings map[string]string) (text, obstacle string) {
+	v, listed := s.listed[r.Build.Declaration.Id]
+	switch {
+	case !listed:
+		return "", "it has been dropped"
+	case pgdeclare.NeedsProxy(s.Registry.Conn(), v.Owner):
+		return "", "it belongs to another role, whose code must not run as the job's user"
+	case !maps.Equal(v.Settings, settings):
+		return "", "it was declared under other settings than those of the job's user"
+	}
+	r.Schema = v.Schema
+	r.Name = v.Name
+	return scriptOf(s.withInputs(v, inlinedBy(premises))), ""
 }
 
 // Report stores the status of the views of the last List.

@@ -35,6 +35,9 @@ type Node interface {
 
 // Watcher measures and drops replication slots. It runs on every node, but works only on the leader.
 type Watcher struct {
+	// Known returns the slot of a job whose supervisor has just visited it, which saves a connection. It may be nil, and is set before Run.
+	Known func(job string) (connector.Slot, bool)
+
 	node       Node
 	leads      func() bool
 	connectors *connector.Table
@@ -164,7 +167,11 @@ func (w *Watcher) open(h coordinator.SlotHolder, o *holdfastv1.Operator) (connec
 func (w *Watcher) measure(ctx context.Context, h coordinator.SlotHolder, o *holdfastv1.Operator) *holdfastv1.ReplicationSlot {
 	var slot connector.Slot
 	holder, spec, err := w.open(h, o)
-	if err == nil {
+	known := false
+	if w.Known != nil && !h.Released {
+		slot, known = w.Known(h.JobName)
+	}
+	if err == nil && !known {
 		slot, err = holder.Slot(ctx, spec, w.connectors.Env)
 	}
 	if errors.Is(err, connector.ErrNoSlot) && !h.Idle {

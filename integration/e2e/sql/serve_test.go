@@ -3,6 +3,7 @@ package sql
 import (
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"testing"
 	"time"
 
@@ -101,6 +102,9 @@ func TestServe_AllThreeWaysShareOneSlotAndLeaveNothing(t *testing.T) {
 	}
 	r.returns("recursed", "SELECT string_agg(name, ' ') FROM holdfast.views WHERE mode = 'recomputed'")
 	r.returns("1", "SELECT count(*) FROM pg_replication_slots")
+	if out, _, _ := r.cluster.CommandLine().Run("sql", "verify", "serve-shop"); !regexp.MustCompile(`inlined.*equal`).MatchString(out) {
+		t.Errorf("verify says:\n%s", out)
+	}
 	for _, some := range []served{stacked, views} {
 		for name := range some {
 			r.run("SELECT holdfast.drop_view('%s')", name)

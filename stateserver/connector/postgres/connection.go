@@ -26,8 +26,8 @@ type connection struct {
 	// what the user could not create.
 	edits   map[uint32]int64
 	refused []string
-	// `prepared` has the names of prepared statements by their text. It is nil unless the session is known to be direct.
-	prepared map[string]string
+	// `direct` is set if the session is known to have no pooler.
+	direct bool
 	// lockTimeout replaces the usual waits for locks, unless it is empty. It is an SQL constant.
 	lockTimeout string
 	// `serves` is set for a served job, whose own tables are in the schema holdfast. Other users may create objects there, so that schema is
@@ -56,12 +56,13 @@ func connect(ctx context.Context, c config, env *connector.Env) (*connection, er
 func (c *connection) checkDirect(ctx context.Context) error {
 	direct, err := c.holds(ctx, "pg_backend_pid() = $1::int8", fmt.Sprint(c.pg.PID()))
 	if direct {
-		c.prepared = map[string]string{}
+		c.direct = true
+		KeepStatements(c.pg)
 	}
 	return err
 }
 
-func (c *connection) isDirect() bool { return c.prepared != nil }
+func (c *connection) isDirect() bool { return c.direct }
 
 // close ends the session, which rolls back any open transaction.
 func (c *connection) close() {
@@ -88,29 +89,17 @@ func (c *connection) holds(ctx context.Context, condition string, args ...string
 	return r.Err == nil && len(r.Rows) > 0, r.Err
 }
 
-// query runs a statement with parameters in text format. A direct session prepares it, because planning a query of the catalog takes far
-// longer than running it.
+// query runs a statement with parameters in text format.
 func (c *connection) query(ctx context.Context, sql string, args ...string) *pgconn.Result {
-	params := make([][]byte, len(args))
-	for i, arg := range args {
-		params[i] = []byte(arg)
-	}
-	if !c.isDirect() || len(args) == 0 {
-		return c.run(ctx, c.qualified(sql), params, pgtype.TextFormatCode)
+	if len(args) == 0 { // its text may be new each time
+		return c.run(ctx, c.qualified(sql), nil, pgtype.TextFormatCode)
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	if c.prepared[sql] == "" {
-		name := fmt.Sprint("holdfast_", len(c.prepared))
-		if _, err := c.pg.Prepare(ctx, name, c.qualified(sql), nil); err != nil {
-			return &pgconn.Result{Err: err}
-		}
-		c.prepared[sql] = name
-	}
-	return c.pg.ExecPrepared(ctx, c.prepared[sql], params, nil, nil).Read()
+	return Query(ctx, c.pg, c.qualified(sql), args...)
 }
 
-var ownTableName = regexp.MustCompile(`\bholdfast_(markers|owners|targets|progress|backlog|identities)\b`)
+var ownTableName = regexp.MustCompile(`holdfast_(markers|owners|targets|progress|backlog|identities)\b`)
 
 // qualified takes a statement of this package, which has no text of a user.
 func (c *connection) qualified(sql string) string {

@@ -81,7 +81,7 @@ func PlanType(oid int, name string, isEnum bool) *planv1.Type {
 
 // PlanColumns returns the columns of the table or view with the given OID, in their order.
 func PlanColumns(ctx context.Context, pg *pgconn.PgConn, oid uint32) (all []PlanColumn, _ error) {
-	r := pg.ExecParams(ctx, planColumnsQuery, [][]byte{fmt.Append(nil, oid)}, nil, nil, nil).Read()
+	r := Query(ctx, pg, planColumnsQuery, fmt.Sprint(oid))
 	for _, row := range r.Rows {
 		var c columnRow
 		if err := json.Unmarshal(row[0], &c); err != nil {

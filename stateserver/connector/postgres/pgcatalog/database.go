@@ -193,11 +193,7 @@ func (d *Database) Enum(ctx context.Context, schema, name string) (*planv1.Type,
 
 // `get` decodes the columns of a query's row into the fields of `to`. Without a row it leaves `to` as it is.
 func (d *Database) get(ctx context.Context, to any, sql string, args ...string) error {
-	var params [][]byte
-	for _, arg := range args {
-		params = append(params, []byte(arg))
-	}
-	r := d.pg.ExecParams(ctx, "SELECT to_json(q) FROM ("+sql+") q", params, nil, nil, nil).Read()
+	r := postgres.Query(ctx, d.pg, "SELECT to_json(q) FROM ("+sql+") q", args...)
 	if r.Err != nil || len(r.Rows) == 0 {
 		return r.Err
 	}

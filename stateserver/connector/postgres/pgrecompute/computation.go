@@ -18,7 +18,9 @@ import (
 const (
 	// lockTimeout is short, because the wait counts against the share.
 	lockTimeout = "50ms"
-	fetchRows   = 10_000
+	// surcharge pays for the checks of the catalog between two runs, and for watching the locks.
+	surcharge = 1.2
+	fetchRows = 10_000
 	// Differences of up to pageBytes reach the job at once, and so hold no other view.
 	pageBytes = 1 << 20
 )
@@ -50,15 +52,18 @@ type computation struct {
 }
 
 func (c *computation) run(ctx context.Context) error {
-	if err := c.checkAssumptions(ctx, c.result); err != nil {
+	if err := c.connect(ctx); err != nil {
 		return err
 	}
 	began := time.Now()
+	if err := c.checkAssumptions(ctx, c.result); err != nil {
+		return err
+	}
 	others, err := c.prepare(ctx)
 	if err != nil {
 		return err
 	}
-	defer func() { c.busy = (time.Since(began) - c.blocked) * time.Duration(1+others) }()
+	defer func() { c.busy = time.Duration(surcharge * float64(time.Since(began)-c.blocked) * float64(1+others)) }()
 	if err := c.materialize(ctx); err != nil {
 		return err
 	}

@@ -189,6 +189,13 @@ func (s *schedule) end(o outcome, now time.Time) {
 	}
 }
 
+// hasWork reports whether a view is being computed, or is due soon.
+func (s *schedule) hasWork(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.running != nil || slices.ContainsFunc(s.views, func(v *view) bool { return v.due.Before(now.Add(leastPause)) })
+}
+
 // isBusy reports whether the source is using its part of the share.
 func (s *schedule) isBusy(now time.Time) bool {
 	s.mu.Lock()

@@ -101,6 +101,11 @@ func (v *Views) IsSettled() bool {
 	return len(v.rest.records) == 0 && len(v.statuses) == len(v.worker.schedule.views)
 }
 
+// IsBusy reports whether further records may soon be ready.
+func (v *Views) IsBusy() bool {
+	return len(v.worker.pages) > 0 || v.worker.schedule.hasWork(time.Now())
+}
+
 // Positions returns the positions of the results that have been taken whole, by the ids of their relations.
 func (v *Views) Positions() map[string]string { return v.positions }
 

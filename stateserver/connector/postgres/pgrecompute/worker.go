@@ -70,6 +70,9 @@ func (w *worker) rest(ctx context.Context) error {
 			w.disconnect()
 		}
 	}
+	if !w.schedule.hasWork(time.Now()) && time.Since(w.checkedAt) > lateAfter {
+		return backoff.Sleep(ctx, leastPause)
+	}
 	return backoff.Sleep(ctx, pollWait)
 }
 

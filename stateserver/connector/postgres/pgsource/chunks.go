@@ -88,7 +88,10 @@ func (r *reader) beginReading(ctx context.Context, db *session, t *followed) (*s
 	if err != nil {
 		return nil, err
 	}
-	return seen, r.update(ctx, t, now)
+	if err := r.update(ctx, t, now); err != nil || !r.separate() {
+		return seen, err
+	}
+	return seen, db.exec(ctx, "SET LOCAL plan_cache_mode = auto") // the query of the rows needs its parameters for a good plan
 }
 
 // readChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.

@@ -12,6 +12,8 @@ import (
 const (
 	// pollWait is the longest that Poll waits for a change. gatherWait is the longest that it waits for further changes.
 	pollWait, gatherWait = 100 * time.Millisecond, 10 * time.Millisecond
+	// restWait replaces pollWait while a served job is idle.
+	restWait = 500 * time.Millisecond
 	// batchBytes is the size at which a batch, or the messages for a batch, are complete.
 	batchBytes = 1 << 20
 )
@@ -62,6 +64,8 @@ type decoder struct {
 	seeksCommits, beganInside bool
 	// No transaction that commits at `stop` or later is begun, unless that is 0 (P17).
 	stop lsn
+	// `rests` is set while nothing is expected.
+	rests bool
 }
 
 // patience implements listener.
@@ -75,6 +79,8 @@ func (d *decoder) patience() time.Duration {
 		return 0
 	case d.partial:
 		return gatherWait
+	case d.rests:
+		return restWait
 	}
 	return pollWait
 }

@@ -1,6 +1,7 @@
 package pgsource
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
@@ -58,9 +60,15 @@ func (c *config) dial(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	pc.RuntimeParams["tcp_user_timeout"] = sendLimit
+	if c.separate() { // it describes its tables anew with each change of a view
+		pc.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
+	}
 	pg, err := logIn(ctx, pc)
 	if err != nil {
 		return nil, err
+	}
+	if c.spec.SQL != nil { // its slot rules a pooler out
+		postgres.KeepStatements(pg)
 	}
 	return &session{pg}, nil
 }
@@ -130,12 +138,13 @@ var errNoRow = errors.New("the query has returned no row")
 
 // `get` runs a query for one row, and decodes the row's columns into the fields of the struct `to`, by their names.
 func (s *session) get(ctx context.Context, to any, sql string, args ...string) error {
-	decoded := errNoRow
-	err := s.each(ctx, "SELECT to_json(q) FROM ("+sql+") q", args, func(values [][]byte) { decoded = json.Unmarshal(values[0], to) })
-	if err != nil {
-		return err
+	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+	defer cancel()
+	r := postgres.Query(ctx, s.pg, "SELECT to_json(q) FROM ("+sql+") q", args...)
+	if r.Err != nil || len(r.Rows) == 0 {
+		return cmp.Or(r.Err, errNoRow)
 	}
-	return decoded
+	return json.Unmarshal(r.Rows[len(r.Rows)-1][0], to)
 }
 
 // lsn is a position in the write-ahead log. Its JSON is PostgreSQL's text.

@@ -16,6 +16,9 @@ type sqlConsumer struct {
 	scan          scan
 	status        status
 	usesCheckedAt time.Time
+	// The position was `restsAt` from restsSince on.
+	restsAt    lsn
+	restsSince time.Time
 	// These are indexed by relation. `emitted` has the last statuses. `outdated` has the holds that need a new plan, and `unchecked` those
 	// of the premises that a lock has kept from being checked.
 	emitted             []pgrecompute.Status
@@ -38,6 +41,7 @@ func (r *sqlConsumer) poll(ctx context.Context, b *source.Batch, limit int) erro
 			return err
 		}
 	}
+	r.restFromChecks()
 	err := r.advance(ctx, b, limit)
 	culprit := r.culpritOf(err)
 	err = r.unpublish(ctx, err)
@@ -105,6 +109,7 @@ func (r *sqlConsumer) receive(ctx context.Context, limit int, until lsn) (ready 
 	stopped, err := r.keepStop(ctx)
 	if err == nil && !stopped {
 		r.decoder.seeksCommits = true
+		r.decoder.rests = r.spec.Serves && time.Since(r.restsSince) > r.Catalog && r.unreadTable() == nil && !r.recomputed.IsBusy()
 		err = r.receiveChanges(ctx, limit, until)
 	}
 	return !r.status.doubts, err

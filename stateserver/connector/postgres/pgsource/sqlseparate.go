@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
@@ -127,4 +128,16 @@ func (r *sqlConsumer) emitRecomputed(b *source.Batch, limit int) error {
 	}
 	r.state.Recomputed = r.recomputed.Positions()
 	return err
+}
+
+// restFromChecks puts the periodic checks of a served job off while the log stands still, since the catalog cannot change then. One check
+// follows the last movement. The job's own commits move the log at least once a minute.
+func (r *sqlConsumer) restFromChecks() {
+	if now := time.Now(); r.state.At.Next != r.restsAt {
+		r.restsAt = r.state.At.Next
+		r.restsSince = now
+	} else if r.spec.Serves && len(r.unchecked) == 0 && r.usesCheckedAt.After(r.restsSince) && r.nextCatalog.After(r.restsSince.Add(r.Catalog)) {
+		r.usesCheckedAt = now
+		r.nextCatalog = now.Add(r.Catalog)
+	}
 }

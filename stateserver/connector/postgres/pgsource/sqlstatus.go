@@ -82,8 +82,10 @@ const fingerprintQuery = `SELECT (SELECT to_json(q) FROM (` + snapshotQuery + `)
 		WHERE attnum > 0 AND attrelid = ANY (ARRAY(
 		SELECT to_regclass(json_array_elements_text($1))::oid UNION ALL SELECT to_regclass(json_array_elements_text($6))::oid
 		UNION ALL SELECT typrelid FROM pg_type WHERE oid = ANY ($3::oid[])))
-	UNION ALL SELECT concat('v', name, w.oid, '/', w.xmin, policed, denied) FROM json_array_elements_text($6) name
-		JOIN pg_rewrite w ON ev_class = to_regclass(name) JOIN pg_class v ON v.oid = ev_class, LATERAL (` + viewAccess + `) access
+	UNION ALL SELECT concat('v', name, o, (SELECT xmin FROM pg_class WHERE oid = o), ARRAY(SELECT xmin FROM pg_rewrite WHERE ev_class = o))
+		FROM json_array_elements_text($6) name, CAST(to_regclass(name) AS oid) o
+	UNION ALL SELECT concat('r', (SELECT sum(hashtext(concat(roleid, '/', member, '/', xmin))) FROM pg_auth_members),
+		(SELECT sum(hashtext(concat(oid, rolsuper, rolbypassrls, rolinherit))) FROM pg_roles)) WHERE json_array_length($6) > 0
 	UNION ALL SELECT concat('f', oid, '/', xmin) FROM pg_proc WHERE proname = ANY (ARRAY(SELECT name FROM json_to_recordset($7) d (name name)))
 	UNION ALL SELECT concat('d', oid) FROM pg_attrdef WHERE adrelid = ANY ($2::oid[])
 	UNION ALL SELECT concat('p', p.oid, '/', p.xmin, ARRAY(

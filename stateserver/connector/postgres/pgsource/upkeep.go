@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
@@ -14,13 +16,27 @@ func (Connector) Slot(ctx context.Context, spec connector.Spec, env *connector.E
 	if err != nil {
 		return connector.Slot{}, err
 	}
-	status := connector.Slot{Name: c.slot()}
 	db, err := c.dial(ctx)
-	var s slot
-	if err == nil {
-		defer db.close()
-		s, err = c.readSlot(ctx, db)
+	if err != nil {
+		text, _ := c.explain(err)
+		return connector.Slot{Name: c.slot()}, errors.New(text)
 	}
+	defer db.close()
+	return c.visitSlot(ctx, db)
+}
+
+// SlotOver is like [Connector.Slot] on a connection that the caller keeps.
+func SlotOver(ctx context.Context, pg *pgconn.PgConn, spec connector.Spec, env *connector.Env) (connector.Slot, error) {
+	c, err := parseForSlot(spec, env)
+	if err != nil {
+		return connector.Slot{}, err
+	}
+	return c.visitSlot(ctx, &session{pg})
+}
+
+func (c *config) visitSlot(ctx context.Context, db *session) (connector.Slot, error) {
+	status := connector.Slot{Name: c.slot()}
+	s, err := c.readSlot(ctx, db)
 	if err == nil {
 		_ = c.keepUpdatesWorking(ctx, db) // the next visit tries again, and a reader says what it cannot repair
 	}
@@ -84,6 +100,7 @@ func (c *config) dropPublication(ctx context.Context, db *session, name string) 
 
 // parseForSlot ignores the tables, of which a SQL job may have more than a specification without its plan.
 func parseForSlot(spec connector.Spec, env *connector.Env) (*config, error) {
+	spec.SQL = nil
 	spec.Topics = spec.Topics[:min(len(spec.Topics), MaxTables)]
 	return parse(spec, env)
 }

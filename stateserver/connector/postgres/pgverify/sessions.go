@@ -32,6 +32,8 @@ type Job struct {
 	Source   connector.Spec
 	Env      *connector.Env
 	TimeZone string
+	// Series is that of the gate of a served job, and otherwise empty.
+	Series string
 	// Checkpoint asks for a checkpoint, so that a long interval delays nothing.
 	Checkpoint func()
 }
@@ -124,13 +126,17 @@ func (c *Comparison) takeSnapshots(ctx context.Context) error {
 // awaitViews returns with a snapshot in which the views are exactly at a position, or with errPassed.
 func (c *Comparison) awaitViews(ctx context.Context, position string) error {
 	// The column read_lsn may be missing. It is ahead of lsn if the job follows the tables of another job.
-	const compared = "SELECT sign(greatest(lsn, (to_jsonb(p) ->> 'read_lsn')::pg_lsn) - $1::pg_lsn) FROM holdfast_positions p WHERE job = $2 AND source = $3"
-	owner := c.job.Source.Owner
+	compared := "SELECT sign(greatest(lsn, (to_jsonb(p) ->> 'read_lsn')::pg_lsn) - $1::pg_lsn) FROM holdfast_positions p WHERE job = $2 AND source = $3"
+	whole, part := c.job.Source.Owner.JobName, c.job.Source.Owner.OperatorUID
+	if c.job.Series != "" {
+		compared = "SELECT sign(lsn - $1::pg_lsn) FROM holdfast.holdfast_progress WHERE series = $2 AND build = $3"
+		whole, part = c.job.Series, ""
+	}
 	for began, asked := time.Now(), time.Now(); time.Since(began) < arrivalLimit; {
 		if err := cmp.Or(backoff.Sleep(ctx, pollEvery), restart(ctx, c.views, "")); err != nil {
 			return err
 		}
-		switch sign, err := ask(ctx, c.views, compared, position, owner.JobName, owner.OperatorUID); {
+		switch sign, err := ask(ctx, c.views, compared, position, whole, part); {
 		case codeOf(err) == "42P01": // no job has committed yet
 		case err != nil || sign == "0":
 			return err
