@@ -207,8 +207,18 @@ func (p Planned) Continued(ctx context.Context, r *holdfastv1.SubmitRequest) (op
 	return operators, nil
 }
 
-// RequestCheckpoint begins a checkpoint of a job. It fails while one is pending.
-func (p Planned) RequestCheckpoint(ctx context.Context, job string) error {
-	_, err := p.jobs.TriggerCheckpoint(ctx, &holdfastv1.TriggerCheckpointRequest{Job: job})
-	return err
+// RequestCheckpoint begins a checkpoint of the job with an id, and reports whether it could. It costs little while one is pending.
+func (p Planned) RequestCheckpoint(ctx context.Context, jobID string) bool {
+	isReady := false
+	p.jobs.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		j := view.JobRecord(jobID)
+		isReady = j.GetStatus() == holdfastv1.JobStatus_JOB_STATUS_RUNNING && j.Pending == nil && !coordinator.OutputBacklog(j)
+	})
+	if !isReady {
+		return false
+	}
+	_, e := p.jobs.decide(ctx, &internalv1.Command{Command: &internalv1.Command_BeginCheckpoint{BeginCheckpoint: &internalv1.BeginCheckpoint{
+		JobId: jobID, RequestId: link.RandomID(), TimeMs: p.jobs.s.node.Now().UnixMilli(), Trigger: holdfastv1.CheckpointTrigger_CHECKPOINT_TRIGGER_MANUAL,
+	}}})
+	return e == nil
 }

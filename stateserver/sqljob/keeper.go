@@ -24,6 +24,9 @@ type keeper struct {
 	wanted      []pgdeclare.View
 	rows        map[string]postgres.Progress
 	read, pulse postgres.Pulse
+	// `marks` was read before `wanted`, at listedAt.
+	marks    string
+	listedAt time.Time
 	// `states` is indexed like `wanted`. `told` is what the database has of them.
 	states []viewState
 	told   []pgdeclare.Status
@@ -52,12 +55,15 @@ func (v *supervisor) keepViews(ctx context.Context, d *holdfastv1.JobDescription
 		v.hangUp(v.plan.buildGate().Uid)
 		return err
 	}
-	v.askForCheckpoint(ctx, own)
+	v.askForCheckpoint(ctx, d, own)
 	if v.plan.serves() || v.findings.Rival == nil {
 		v.reconcile(ctx, d, registry)
 	}
 	return nil
 }
+
+// listEvery is how soon the leader notices a change of a declaration that none of the functions has made, such as a rename.
+const listEvery = 3 * time.Second
 
 // readViews reads the declarations and the progress of the builds, unless the log shows that they cannot have changed.
 func (v *supervisor) readViews(ctx context.Context, registry *postgres.Registry) (err error) {
@@ -74,9 +80,15 @@ func (v *supervisor) readViews(ctx context.Context, registry *postgres.Registry)
 	if v.rows, err = registry.Progress(ctx, v.plan.buildGate().GetGate().GetSeries()); err != nil {
 		return err
 	}
+	marks, err := registry.DeclarationMarks(ctx)
+	if err != nil || marks == v.marks && v.declarer != nil && time.Since(v.listedAt) < listEvery {
+		return err
+	}
 	wanted, err := v.declarerOf(registry).List(ctx)
 	if err == nil {
 		v.wanted = wanted
+		v.marks = marks
+		v.listedAt = time.Now()
 		v.read = previous // a commit is in the log before it is visible, so one more look follows
 	}
 	return err
@@ -108,12 +120,13 @@ func (v *supervisor) tellViews(ctx context.Context) error {
 }
 
 // askForCheckpoint begins a checkpoint of a served job if something waits that its source knows nothing of (rule Q87).
-func (v *supervisor) askForCheckpoint(ctx context.Context, own *holdfastv1.ResultStatus) {
+func (v *supervisor) askForCheckpoint(ctx context.Context, d *holdfastv1.JobDescription, own *holdfastv1.ResultStatus) {
 	isQuiet := time.Since(v.progress.writtenAt) > nudgeAfter && time.Since(v.askedAt) > nudgeAfter
 	waits := own.State != jobview.Current || slices.ContainsFunc(v.states, func(s viewState) bool { return s.waits })
-	if v.plan.serves() && (v.pulse.Awaited || isQuiet && waits) {
+	isWriting := slices.ContainsFunc(d.GetSinks(), func(k *holdfastv1.SinkDescription) bool { return k.GetUnits() > 0 })
+	if v.plan.serves() && !isWriting && (v.pulse.Awaited || isQuiet && waits) {
 		v.askedAt = time.Now()
-		_ = v.node.Planned().RequestCheckpoint(ctx, v.name) // the next look tries again
+		v.node.Planned().RequestCheckpoint(ctx, v.jobID)
 	}
 }
 

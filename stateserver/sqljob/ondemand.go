@@ -29,7 +29,7 @@ func (s *slots) askForCheckpoints(ctx context.Context, news <-chan struct{}, int
 		case <-ctx.Done():
 			return
 		}
-		for pause := backoff.New(20*time.Millisecond, 200*time.Millisecond); s.node.Planned().RequestCheckpoint(ctx, s.jobID) != nil; {
+		for pause := backoff.New(20*time.Millisecond, 200*time.Millisecond); !s.node.Planned().RequestCheckpoint(ctx, s.jobID); {
 			if pause.Wait(ctx) != nil {
 				return
 			}

@@ -136,7 +136,7 @@ func (v *verification) begin(ctx context.Context, db catalog.Database) (*pgverif
 	}
 	comparison, err := pgverify.Begin(ctx, pgverify.Job{
 		Source: source, Env: v.catalog.table.Env, TimeZone: zone, Series: series,
-		Checkpoint: func() { _ = v.node.Planned().RequestCheckpoint(ctx, name) }, // a pending one does as well
+		Checkpoint: func() { v.node.Planned().RequestCheckpoint(ctx, v.job.GetSummary().GetJobId()) },
 	})
 	now, unknown := v.node.Planned().Describe(ctx, name)
 	if errors.Is(err, pgverify.ErrBehind) && unknown == nil {

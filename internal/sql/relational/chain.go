@@ -136,13 +136,16 @@ func (c *Chain) Reject(cause error) error {
 	return c.nodes[0].fail(cause, 1, true)
 }
 
-// Flush passes the records so far through the chain.
+// Flush passes the records so far through the chain, as far as small batches are cheap.
 func (c *Chain) Flush() error {
 	if err := c.inbox.flush(); err != nil {
 		return err
 	}
 	for _, n := range c.nodes {
 		for _, e := range n.edges {
+			if e.waitsForStep() {
+				continue
+			}
 			if err := e.local.flush(); err != nil {
 				return err
 			}

@@ -206,3 +206,10 @@ func (e *edge) endStep(checkpoint uint64) error {
 	}
 	return e.flushErrors()
 }
+
+// waitsForStep reports whether the edge passes only full batches on before the step. A delegated batch is a transaction of the database,
+// and each of many views would fetch its state for a few rows at a time.
+func (e *edge) waitsForStep() bool {
+	to := e.local.to
+	return to != nil && (to.spec.GetDelegate() != nil || e.build != "" && !to.chain.roles.waits[e.receiver])
+}

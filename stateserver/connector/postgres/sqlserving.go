@@ -42,6 +42,14 @@ func (r *Registry) Pulse(ctx context.Context) (Pulse, error) {
 	return Pulse{string(row[0]), string(row[1]), isTrue(row[2])}, nil
 }
 
+// DeclarationMarks returns a text that changes whenever a function of the schema holdfast changes a view. It is far cheaper than a list.
+func (r *Registry) DeclarationMarks(ctx context.Context) (string, error) {
+	var found struct{ Marks string }
+	err := r.get(ctx, &found, `SELECT sum(hashtext(concat(oid, '/', xmin, (SELECT xmin FROM pg_rewrite WHERE ev_class = tgrelid LIMIT 1))))::text AS marks
+		FROM pg_trigger WHERE $2::bool AND strpos(tgname, 'holdfast') > 0`, fmt.Sprint(r.owner.Serves))
+	return found.Marks, err
+}
+
 // Progress returns the rows of a gate's builds by their ids.
 func (r *Registry) Progress(ctx context.Context, series string) (map[string]Progress, error) {
 	all, err := readProgress(ctx, r.db, series)

@@ -66,6 +66,8 @@ type decoder struct {
 	stop lsn
 	// `rests` is set while nothing is expected.
 	rests bool
+	// `gathers` may lengthen gatherWait.
+	gathers time.Duration
 }
 
 // patience implements listener.
@@ -78,7 +80,7 @@ func (d *decoder) patience() time.Duration {
 	case d.seeksCommits && d.current.Commit == 0 && (d.beganInside || 2*len(d.events) >= d.limit || 2*d.bytes >= batchBytes):
 		return 0
 	case d.partial:
-		return gatherWait
+		return max(gatherWait, d.gathers)
 	case d.rests:
 		return restWait
 	}

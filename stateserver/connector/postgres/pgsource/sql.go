@@ -109,6 +109,9 @@ func (r *sqlConsumer) receive(ctx context.Context, limit int, until lsn) (ready 
 	stopped, err := r.keepStop(ctx)
 	if err == nil && !stopped {
 		r.decoder.seeksCommits = true
+		if r.separate() { // each batch wakes the operators of many views
+			r.decoder.gathers = pollWait
+		}
 		r.decoder.rests = r.spec.Serves && time.Since(r.restsSince) > r.Catalog && r.unreadTable() == nil && !r.recomputed.IsBusy()
 		err = r.receiveChanges(ctx, limit, until)
 	}
