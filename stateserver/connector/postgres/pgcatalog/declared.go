@@ -29,7 +29,7 @@ func Over(ctx context.Context, pg *pgconn.PgConn, properties map[string]string, 
 	if d.inspector, err = pgsource.NewInspector(pg, properties, env); err != nil {
 		return nil, err
 	}
-	d.inspector.NoDialing = true
+	d.inspector.ForServing()
 	return d, d.explain(d.readInfo(ctx))
 }
 

@@ -25,11 +25,10 @@ func (s *Session) queryOf(b *catalog.Batch, rows [][][]byte) query {
 	if !pgdeclare.NeedsProxy(s.Conn, owner) {
 		return q
 	}
-	// Unlike a cast, format() gives the text that a client would get.
 	q.proxy = &pgdeclare.Proxy{
 		Owner: owner, SearchPath: q.path, Returns: "text",
 		Parameters: append([]string{"integer"}, slices.Repeat([]string{"varchar[]"}, len(q.parameters)-1)...),
-		Query:      "SELECT CASE pg_catalog.num_nulls(answer) WHEN 0 THEN pg_catalog.format('%s', answer) END FROM (" + q.sql + ") answers (answer)",
+		Query:      "SELECT " + pgdeclare.TextOf("answer") + " FROM (" + q.sql + ") answers (answer)",
 	}
 	q.sql = q.proxy.Call()
 	q.path = pgdeclare.SafePath

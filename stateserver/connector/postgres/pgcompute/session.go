@@ -38,6 +38,7 @@ const (
 	// After a timeout, a statement gets `shrinkage` times fewer rows.
 	shrinkage     = 16
 	queryCanceled = "57014"
+	noPrivilege   = "42501"
 
 	applySettings = `SELECT key, pg_catalog.set_config(key, value, true) FROM pg_catalog.json_each_text($1)
 		WHERE pg_catalog.current_setting(key) <> value`
@@ -123,6 +124,9 @@ func (s *Session) Compute(ctx context.Context, b *catalog.Batch) (err error) {
 		began := time.Now()
 		err = s.bisect(ctx, b, rows)
 		s.adapt(b.Call.Sql, len(rows), time.Since(began), err)
+	}
+	if server, ok := errors.AsType[*pgconn.PgError](err); ok && server.Code == noPrivilege && b.Operator.GetDeclaration() != nil {
+		return errors.New(server.Message) // the job's other views must not wait for a grant
 	}
 	if s.Conn.IsClosed() && err != nil {
 		return err

@@ -79,3 +79,8 @@ func RunAs(owner, searchPath, statement string) string {
 	body := fmt.Sprintf("BEGIN PERFORM set_config('search_path', %s, true); EXECUTE %s; END", literal(searchPath), literal(statement))
 	return createProxy(owner, "() RETURNS void", body) + "; SELECT pg_temp.holdfast_proxy()"
 }
+
+// TextOf returns an expression for the text that a client would get for a column. A cast may give another text.
+func TextOf(column string) string {
+	return "CASE pg_catalog.num_nulls(" + column + ") WHEN 0 THEN pg_catalog.format('%s', " + column + ") END"
+}

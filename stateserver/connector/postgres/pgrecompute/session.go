@@ -57,7 +57,7 @@ func begin(ctx context.Context, pg *pgconn.PgConn, q Query) error {
 	if err := each(ctx, pg, "BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE"); err != nil {
 		return err
 	}
-	settings := map[string]string{}
+	settings := map[string]string{"row_security": "on"}
 	maps.Copy(settings, q.Settings)
 	if q.Owner != "" {
 		settings["search_path"] = pgdeclare.SafePath

@@ -21,6 +21,9 @@ type table struct {
 	Deferrable, Inherited, Policed, Owned bool
 	// Readable is set if the user may read all columns, including those of the system.
 	Readable bool
+	// LesserOwner names the owner if the user has that role's privileges and more. OwnerReads is set if a proxy of the owner gets all rows.
+	LesserOwner string
+	OwnerReads  bool
 	// PartlyPublished is set if some publication has a list of the table's columns, or lacks generated columns that it could have.
 	PartlyPublished bool
 	// Parts holds the table itself, and then its partitions at all levels.
@@ -100,6 +103,7 @@ used (attname, type) AS (
 	WHERE inside >= 16384)
 SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relkind AS kind, has_table_privilege(c.oid, 'SELECT') AS readable,
 	row_security_active(c.oid) AS policed, pg_has_role(c.relowner, 'USAGE') AS owned, NOT k.indimmediate AS deferrable,
+	` + ownerColumns + `,
 	c.relkind = 'r' AND EXISTS (SELECT FROM pg_inherits WHERE inhparent = c.oid) AS inherited,
 	ARRAY(SELECT json_build_object('schema', s.nspname, 'name', h.relname)
 		FROM pg_inherits JOIN pg_class h ON h.oid = inhrelid JOIN pg_namespace s ON s.oid = h.relnamespace

@@ -70,7 +70,7 @@ func (r *reader) awaited(t *followed) lsn {
 
 // beginReading starts a transaction for reading a table. It returns nil if it gets no snapshot that counts.
 func (r *reader) beginReading(ctx context.Context, db *session, t *followed) (*snapshot, error) {
-	seen, err := db.begin(ctx)
+	seen, err := r.beginForRows(ctx, db)
 	if err != nil {
 		return nil, err
 	}
@@ -156,7 +156,7 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 	encode := r.consumer.chunkEncoder(t)
 	returned, illegible := 0, ""
 	var refusal error
-	err := r.db.each(ctx, sql, slices.Concat(t.Reading.Last, t.Reading.End), func(values [][]byte) {
+	err := r.eachRow(ctx, t.table, rowQuery{sql, len(names), slices.Concat(t.Reading.Last, t.Reading.End)}, func(values [][]byte) {
 		returned++
 		if len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
 			return

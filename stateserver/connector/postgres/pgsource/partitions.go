@@ -89,7 +89,7 @@ func (r *reader) examinePartitions(ctx context.Context, t *followed) (*gap, erro
 // findWriters reads the transactions of a partition's rows. It reports whether all of them can have followed the attachment. The query
 // goes through the root, because the user may lack privileges on the partition. It gives up soon, because it holds a lock.
 func (r *reader) findWriters(ctx context.Context, t *followed, p part, n *newPartition) (possible bool, _ error) {
-	seen, err := r.db.begin(ctx)
+	seen, err := r.beginForRows(ctx, r.db)
 	if err != nil {
 		return false, err
 	}
@@ -102,7 +102,7 @@ func (r *reader) findWriters(ctx context.Context, t *followed, p part, n *newPar
 	}
 	possible = true
 	sql := fmt.Sprintf("SELECT DISTINCT %s::text FROM %s WHERE tableoid = %d AND %s LIMIT %d", t.xmin(), t.Name, p.OID, bounds.Condition, mostWriters+1)
-	err = r.db.each(ctx, sql, nil, func(values [][]byte) {
+	err = r.eachRow(ctx, t.table, rowQuery{sql: sql, width: 1}, func(values [][]byte) {
 		id, err := strconv.ParseUint(string(values[0]), 10, 32)
 		follows := !slices.ContainsFunc(p.Attachments, func(x xid) bool { return !x.precedes(xid(id)) })
 		n.writers, possible = append(n.writers, xid(id)), possible && err == nil && follows

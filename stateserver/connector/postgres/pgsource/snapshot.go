@@ -33,7 +33,11 @@ FROM pg_current_snapshot() s`
 
 // `begin` starts a transaction whose queries all have the returned snapshot.
 func (s *session) begin(ctx context.Context) (*snapshot, error) {
-	if err := s.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY"); err != nil {
+	return s.beginIn(ctx, "READ ONLY")
+}
+
+func (s *session) beginIn(ctx context.Context, mode string) (*snapshot, error) {
+	if err := s.exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ "+mode); err != nil {
 		return nil, err
 	}
 	var seen snapshot

@@ -17,9 +17,6 @@ import (
 
 // Inspector tells the planner how the source of a SQL job would follow a table. It changes nothing, and is not safe for concurrent use.
 type Inspector struct {
-	// NoDialing leaves out the trial of the source's own connections.
-	NoDialing bool
-
 	config config
 	db     *session
 	// `server` is nil until the first table is described. `obstacle` then says why no table can be followed, or is nil.
@@ -37,6 +34,9 @@ func NewInspector(pg *pgconn.PgConn, properties map[string]string, env *connecto
 	in.config.database, err = in.config.Parse()
 	return in, err
 }
+
+// ForServing makes the Inspector answer for a served job. It then opens no connection on trial.
+func (in *Inspector) ForServing() { in.config.spec.Serves = true }
 
 // Describe completes a table of which the schema and the name are set. It sets Columns, Key, Generated, Definition and the fields that
 // say what cannot be read. It must run in a transaction, whose search path it may change.
@@ -163,7 +163,7 @@ func (in *Inspector) checkServer(ctx context.Context) error {
 	c := &in.config
 	s, err := c.checkServer(ctx, in.db)
 	in.server = &s
-	if err != nil || in.NoDialing {
+	if err != nil || c.spec.Serves {
 		return err
 	}
 	db, err := c.dial(ctx)

@@ -142,6 +142,8 @@ func (c *config) checkFollowable(t *table) error {
 		return needsUser("%s is a table of the system, whose changes cannot be published", t.Name)
 	case t.Policed:
 		return c.policedTable(t)
+	case c.readsAsOwner(t) && !t.OwnerReads:
+		return needsUser("the job reads %s as its owner, who must be allowed to read all its rows, and have TEMPORARY on the database", t.Name)
 	case !t.Readable && !slices.ContainsFunc(t.Columns, func(c column) bool { return c.Readable }):
 		return needsUser("the user may not read %s; have its owner run: GRANT SELECT ON %[1]s TO %s;", t.Name, c.user())
 	}

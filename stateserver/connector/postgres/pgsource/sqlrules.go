@@ -97,6 +97,9 @@ func (c *sqlRules) shares(tables []*table) []share {
 // checkNewJob implements `rules`.
 func (c *sqlRules) checkNewJob(ctx context.Context, db *session, tables []*table) error {
 	for _, t := range tables {
+		if c.readsAsOwner(t) {
+			continue
+		}
 		if err := t.probeStoredValues(ctx, db); err != nil {
 			return err
 		}

@@ -56,9 +56,16 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 		return err
 	}
 	s.guard.pg.Exec(context.Background(), fmt.Sprintf(guardLoop, process.PID))
-	defer s.watch(ctx)()
 	_, names := t.current.blankRow()
-	s.rows = s.db.pg.ExecParams(context.Background(), fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), nil, nil, nil, nil)
+	sql, patience := fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), queryTimeout
+	if r.readsAsOwner(t.table) { // the proxy ends with the scan's session
+		patience = time.Hour // it reads all rows before it returns the first
+		if sql, err = (rowQuery{sql: sql, width: len(names)}).asOwner(ctx, s.db, t.table); err != nil {
+			return err
+		}
+	}
+	defer s.watch(ctx, patience)()
+	s.rows = s.db.pg.ExecParams(context.Background(), sql, nil, nil, nil, nil)
 	s.table = t
 	t.Reading.Snapshot = seen
 	r.state.Seen = max(r.state.Seen, seen.End)
@@ -78,10 +85,10 @@ func (c *config) dialForScan(ctx context.Context) (*session, error) {
 }
 
 // `watch` ends the scan's connection if ctx ends or the server is silent, until its result is called. The query outlives each poll's context.
-func (s *scan) watch(ctx context.Context) (stop func()) {
+func (s *scan) watch(ctx context.Context, patience time.Duration) (stop func()) {
 	conn := s.db.pg.Conn()
 	end := func() { _ = conn.Close() } // the query then fails
-	timer := time.AfterFunc(queryTimeout, end)
+	timer := time.AfterFunc(patience, end)
 	release := context.AfterFunc(ctx, end)
 	return func() {
 		timer.Stop()
@@ -92,7 +99,7 @@ func (s *scan) watch(ctx context.Context) (stop func()) {
 // emitScan moves the next rows of the scan into the batch.
 func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) error {
 	s := &r.scan
-	defer s.watch(ctx)()
+	defer s.watch(ctx, queryTimeout)()
 	row, _ := s.table.current.blankRow()
 	encode := r.chunkEncoder(s.table)
 	for b.Len() < limit && b.Bytes() < batchBytes {
