@@ -30,6 +30,7 @@ nav:
   - Start:
       - README.md
       - docs/tutorial.md
+      - docs/views.md
       - docs/sql.md
       - docs/local-cluster.md
       - docs/choosing.md
@@ -101,6 +102,7 @@ nav:
           - docs/reference/sql.md
           - docs/reference/sql-time.md
           - docs/reference/sql-declared-views.md
+          - docs/reference/sql-independent-views.md
           - docs/reference/sql-modes.md
           - docs/reference/sql-operation.md
           - docs/reference/sql-functions.md

@@ -73,7 +73,7 @@ var commitGroups = []group{
 		flags: list("-sql.queries=150"), inputs: slices.Concat(sqlInputs, list("integration/sqlcheck", "integration/nexmark")), limit: 30 * time.Minute,
 	},
 	{
-		name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Shop_)",
+		name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Serve_(AllThree|Trouble)|Shop_)",
 		env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "postgres"),
 	},
 	{

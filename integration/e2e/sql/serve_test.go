@@ -54,7 +54,7 @@ func (r *rig) declare(views served) {
 func (r *rig) readOwnWrites(views served) {
 	r.t.Helper()
 	for name, query := range views {
-		r.run("SELECT holdfast.wait('%s', '40 s')", name)
+		r.run("SELECT holdfast.wait('%s', '3 min')", name)
 		r.returns("t", equal("TABLE "+name, query))
 	}
 }

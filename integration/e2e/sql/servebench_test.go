@@ -90,12 +90,12 @@ func (b *bank) migrate(count int, after func(step int)) {
 		name := fmt.Sprint("v", i)
 		b.views[name] = fmt.Sprintf(bankQueries[i%len(bankQueries)], i)
 		b.declare(served{name: b.views[name]})
-		b.run("SELECT holdfast.wait('%s', '40 s')", name)
+		b.run("SELECT holdfast.wait('%s', '3 min')", name)
 		switch i % 10 {
 		case 1:
 			b.run("UPDATE divisors SET n = 0")
 			b.awaitView("v0", "failed", "division by zero")
-			b.run("SELECT holdfast.wait('accounts', '40 s')")
+			b.run("SELECT holdfast.wait('accounts', '3 min')")
 			b.run("UPDATE divisors SET n = 1")
 		case 3:
 			b.views[name] = fmt.Sprintf(bankQueries[i%len(bankQueries)], i+1)

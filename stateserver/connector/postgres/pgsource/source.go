@@ -1,4 +1,4 @@
-// Package pgsource reads PostgreSQL's tables and follows their changes through a replication slot (rules P1 to P23 of DESIGN.md).
+// Package pgsource reads PostgreSQL's tables and follows their changes through a replication slot (rules P1 to P24 of DESIGN.md).
 package pgsource
 
 import (
