@@ -124,7 +124,7 @@ func (v *supervisor) askForCheckpoint(ctx context.Context, d *holdfastv1.JobDesc
 	isQuiet := time.Since(v.progress.writtenAt) > nudgeAfter && time.Since(v.askedAt) > nudgeAfter
 	waits := own.State != jobview.Current || slices.ContainsFunc(v.states, func(s viewState) bool { return s.waits })
 	isWriting := slices.ContainsFunc(d.GetSinks(), func(k *holdfastv1.SinkDescription) bool { return k.GetUnits() > 0 })
-	if v.plan.serves() && !isWriting && (v.pulse.Awaited || isQuiet && waits) {
+	if v.plan.serves() && !isWriting && (v.pulse.Awaited && !v.lag.isBusy() || isQuiet && waits) {
 		v.askedAt = time.Now()
 		v.node.Planned().RequestCheckpoint(ctx, v.jobID)
 	}
@@ -147,7 +147,7 @@ func (v *supervisor) rest(ctx context.Context) {
 	isSettled = !slices.ContainsFunc(v.states, func(s viewState) bool { return s.waits })
 	for began := time.Now(); backoff.Sleep(ctx, superviseEvery) == nil && time.Since(v.visitedAt) < visitEvery; {
 		pulse, err := v.takePulse(ctx)
-		if err != nil || pulse.Awaited || (pulse != v.read || !isSettled) && time.Since(began) >= 2*superviseEvery {
+		if err != nil || pulse.Awaited && !v.lag.isBusy() || (pulse != v.read || !isSettled) && time.Since(began) >= 2*superviseEvery {
 			return
 		}
 	}

@@ -72,3 +72,9 @@ func (m *lagMeter) behind(position string) time.Time {
 func (m *lagMeter) since(behind, now time.Time) time.Duration {
 	return max(now.Sub(cmp.Or(behind, now)), now.Sub(cmp.Or(m.readUntil, now)))
 }
+
+// isBusy reports whether the source keeps reading rows, and so asks for checkpoints by itself.
+func (m *lagMeter) isBusy() bool {
+	const samples, period = 3, 4 * time.Second
+	return len(m.samples) >= samples && time.Since(m.samples[len(m.samples)-samples].at) < period
+}

@@ -73,6 +73,8 @@ type task struct {
 	movedAt   time.Time
 	// `stepped` is the time of the last step.
 	stepped time.Time
+	// No cut should come before readsUntil.
+	readsUntil time.Time
 	// fromProgram is set if the chain begins with an input of a program's query.
 	fromProgram bool
 }
@@ -113,11 +115,19 @@ func (t *task) take(i int) error {
 	return t.chain.Read(t.run.Key(i), t.run.Value(i))
 }
 
+// readingTime follows a slow step of a chain that works mostly at steps. Otherwise the next barrier could be waiting already, and each step
+// would have only one batch of a growing backlog.
+const readingTime = 200 * time.Millisecond
+
 // Step implements slot.Stepper.
 func (t *task) Step(checkpoint uint64) error {
 	t.stepped = time.Now()
-	defer t.announce()
-	return t.explain(t.chain.Step(checkpoint))
+	err := t.chain.Step(checkpoint)
+	if took := time.Since(t.stepped); took > readingTime && t.chain.Defers() {
+		t.readsUntil = time.Now().Add(readingTime)
+	}
+	t.announce()
+	return t.explain(err)
 }
 
 func (t *task) announce() {
@@ -138,7 +148,7 @@ const longestReadingStep = 10 * time.Second
 
 // Moving implements slot.Stepper.
 func (t *task) Moving() bool {
-	return t.chain.Moving() || t.chain.Reading() && time.Since(t.stepped) < longestReadingStep
+	return t.chain.Moving() || time.Now().Before(t.readsUntil) || t.chain.Reading() && time.Since(t.stepped) < longestReadingStep
 }
 
 // explain makes the errors that a restart would only repeat suspend the job.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
@@ -152,6 +153,12 @@ func (c *Chain) Flush() error {
 		}
 	}
 	return c.account()
+}
+
+// Defers reports whether the chain follows a database, and keeps some of its work for the step.
+func (c *Chain) Defers() bool {
+	defers := func(n *node) bool { return slices.ContainsFunc(n.edges, (*edge).waitsForStep) }
+	return c.nodes[0].spec.GetSource().GetEncoding() == planv1.Encoding_ENCODING_TUPLES && slices.ContainsFunc(c.nodes, defers)
 }
 
 // Step emits everything that belongs before the barrier of a checkpoint, and stores all that the operators keep in memory (rule Q2).
