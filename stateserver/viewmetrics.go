@@ -6,8 +6,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
+	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 var (
@@ -31,21 +31,25 @@ func (c viewsCollector) Collect(ch chan<- prometheus.Metric) {
 	if c.s.cfg.SQL == nil || c.s.node.LeaderID() != c.s.node.ID() {
 		return
 	}
-	newest := map[string]*holdfastv1.ResultStatus{}
+	newest := map[string]*jobview.Results{}
 	c.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		for _, j := range view.Summaries() {
-			newest[j.Name] = c.s.cfg.SQL.Status(view, j.JobId)
+			j.Results = c.s.cfg.SQL.Status(view, j.JobId)
+			newest[j.Name] = jobview.ResultsOf(j)
 		}
 	})
 	for job, results := range newest {
 		seen := map[string]bool{} // "a.b".c and a."b.c" have one name, and a repeated series would fail the scrape
-		for _, v := range results.GetViews() {
+		for _, v := range results.ByUrgency() {
 			name := strings.ToValidUTF8(v.Name, "?")
 			if seen[name] {
 				continue
 			}
 			seen[name] = true
 			ch <- prometheus.MustNewConstMetric(viewStateDesc, prometheus.GaugeValue, 1, job, name, v.Mode, v.State)
+			if !v.IsMeasured() {
+				continue
+			}
 			ch <- prometheus.MustNewConstMetric(viewLagDesc, prometheus.GaugeValue, float64(v.LagMs)/1000, job, name)
 			ch <- prometheus.MustNewConstMetric(viewSizeDesc, prometheus.GaugeValue, float64(v.TableBytes), job, name, "table")
 			ch <- prometheus.MustNewConstMetric(viewSizeDesc, prometheus.GaugeValue, float64(v.StateBytes), job, name, "state")

@@ -25,7 +25,8 @@ func (j *job) holdNotices() (out []notice) {
 func (j *job) queryTable() *table {
 	t := newTable("Query", "", "Operator", "*Part of the query", "#Rows in", "#Rows out", "#State")
 	for _, part := range jobview.Query(j.JobDescription) {
-		if j.focus != "" && !j.outline.Computes(part.OperatorUID, j.focus) {
+		// The figures of a sink are those of all its views.
+		if j.focus != "" && (!j.outline.Computes(part.OperatorUID, j.focus) || j.chains.Operator(part.OperatorUID).GetSink() != nil) {
 			continue
 		}
 		name := code(part.OperatorUID)

@@ -28,6 +28,10 @@ func (j *job) viewTable(views []jobview.View) *table {
 	t := newTable("Views", "", "*View", "State", "Mode", "#Lag", "#Table size", "#State size")
 	for _, v := range views {
 		name := cell{Text: plain(v.Name), Path: j.path + "/views/" + url.PathEscape(v.Name), Note: lines(v.Why())}
+		if !v.IsMeasured() {
+			t.add(name, viewBadge(v.State), text(v.Mode), text(""), text(""), text(""))
+			continue
+		}
 		t.add(name, viewBadge(v.State), text(v.Mode), text(span(v.LagMs)), text(bytesize.Format(v.TableBytes)), text(bytesize.Format(v.StateBytes)))
 	}
 	return t

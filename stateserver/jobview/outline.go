@@ -123,7 +123,7 @@ func listResults(names []string) string {
 	case 1:
 		return shortName(names[0])
 	}
-	return fmt.Sprintf("%s +%d", shortName(names[0]), len(names)-1)
+	return fmt.Sprintf("all %d results", len(names))
 }
 
 func shortName(table string) string {

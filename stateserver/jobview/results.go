@@ -40,6 +40,9 @@ type View struct {
 
 const hiddenCause = "the cause is shown only with the role read-state"
 
+// IsMeasured reports whether the lag and the sizes are known. Nobody measures the views of a job that has ended.
+func (v View) IsMeasured() bool { return v.State != Stopped || v.LagMs > 0 }
+
 // Why returns the cause of the view's state, or "" if that state needs none.
 func (v View) Why() string {
 	if v.State == Current || v.State == Building {

@@ -3,6 +3,7 @@ package job
 import (
 	"cmp"
 	"io"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
@@ -27,10 +28,10 @@ func queryTable(query []jobview.QueryPart) render.Table {
 	return t
 }
 
-// writeViewCauses says why views are not current, unless the job as a whole has the same cause.
+// writeViewCauses says why views are not current, unless the cause of the whole job already does.
 func (a *Commands) writeViewCauses(w io.Writer, results *jobview.Results) {
 	for _, v := range results.ByUrgency() {
-		if v.Cause != "" && v.Cause != results.Cause {
+		if v.Cause != "" && v.Cause != results.Cause && !strings.Contains(results.Cause, v.Name+": "+v.Cause) {
 			a.WriteField(w, v.State, "%s: %s", view.Printable(v.Name), view.Printable(v.Cause))
 		}
 	}
@@ -39,6 +40,10 @@ func (a *Commands) writeViewCauses(w io.Writer, results *jobview.Results) {
 func viewTable(results *jobview.Results) render.Table {
 	t := render.Table{Header: []string{"VIEW", "MODE", "STATE", "LAG", "TABLE SIZE", "STATE SIZE"}}
 	for _, v := range results.ByUrgency() {
+		if !v.IsMeasured() {
+			t.Add(view.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, "-", "-", "-")
+			continue
+		}
 		t.Add(view.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, view.DurationText(v.LagMs), bytesize.Format(v.TableBytes), bytesize.Format(v.StateBytes))
 	}
 	return t
