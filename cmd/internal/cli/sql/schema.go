@@ -12,7 +12,7 @@ import (
 
 func schemaCommand(app *core.App) *cobra.Command {
 	return &cobra.Command{
-		Use: "schema", Short: "Print the SQL that installs holdfast.create_view and the other functions", Args: cobra.NoArgs,
+		Use: "schema", Short: "Print the SQL that installs Holdfast's functions", Args: cobra.NoArgs,
 		Long: `Prints one statement that installs or migrates the schema holdfast. The command holdfast sql serve
 runs it by itself, so you need it only for a database that is migrated before it is served, such
 as that of your tests. Running the statement again does no harm.`,
