@@ -41,6 +41,9 @@ type addition struct {
 	view pgdeclare.View
 }
 
+// planningShare is how long a revision plans new builds. The remaining views wait for the next one, so that the first need not wait for all.
+const planningShare = 15 * time.Second
+
 // reconcile gives each wanted view one working build, and drops all others.
 func (v *supervisor) reconcile(ctx context.Context, d *holdfastv1.JobDescription, registry *postgres.Registry) {
 	if hasCandidate(d) || time.Now().Before(v.nextRevision) {
@@ -54,9 +57,11 @@ func (v *supervisor) reconcile(ctx context.Context, d *holdfastv1.JobDescription
 	}
 	r := &revision{supervisor: v, afresh: v.plan.independent() && troubleOf(d) == diverged}
 	isWanted := map[string]bool{}
+	began := time.Now()
 	for i, w := range v.wanted {
 		isWanted[w.ID] = w.Problem == ""
-		if w.Problem == "" && r.needsBuild(w, v.states[i], d) {
+		hasTime := r.afresh || len(r.additions) == 0 || time.Since(began) < planningShare
+		if w.Problem == "" && r.needsBuild(w, v.states[i], d) && hasTime {
 			r.add(ctx, w)
 		}
 	}
