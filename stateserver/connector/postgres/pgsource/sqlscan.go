@@ -31,6 +31,8 @@ type scan struct {
 	// `rows` is nil until the scan has a snapshot that counts.
 	rows  *pgconn.ResultReader
 	table *followed
+	// `proxied` is set if the query runs as the table's owner.
+	proxied bool
 }
 
 // beginScan starts the query for all rows of a table, unless it gets no snapshot that counts.
@@ -58,7 +60,7 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	s.guard.pg.Exec(context.Background(), fmt.Sprintf(guardLoop, process.PID))
 	_, names := t.current.blankRow()
 	sql, patience := fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), queryTimeout
-	if r.readsAsOwner(t.table) { // the proxy ends with the scan's session
+	if s.proxied = r.readsAsOwner(t.table); s.proxied {
 		patience = time.Hour // it reads all rows before it returns the first
 		if sql, err = (rowQuery{sql: sql, width: len(names)}).asOwner(ctx, s.db, t.table); err != nil {
 			return err
@@ -120,6 +122,11 @@ func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) 
 func (s *scan) finish(ctx context.Context) error {
 	if _, err := s.rows.Close(); err != nil {
 		return inTable{err, s.table.Name}
+	}
+	if s.proxied {
+		if err := s.db.exec(ctx, dropProxy); err != nil {
+			return err
+		}
 	}
 	if err := s.db.finish(ctx, s.table); err != nil {
 		return err
