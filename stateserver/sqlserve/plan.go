@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
@@ -99,6 +100,9 @@ func declare(o *planv1.Operator, v pgdeclare.View, declaration *planv1.Declarati
 	}
 	if views := o.GetSource().GetViews(); views[v.Definition] != "" {
 		views[v.Definition] = "" // this plan continues until that of a new definition has caught up
+	}
+	if a := o.GetSource().GetAssumptions(); a != nil { // the job has the privileges of the definition's owner, or the view has a Problem
+		a.Uses = slices.DeleteFunc(a.Uses, func(use *planv1.Use) bool { return use.Relation == v.Definition })
 	}
 	for _, r := range o.GetGate().GetResults() { // the table has only the query's columns
 		r.Key = nil

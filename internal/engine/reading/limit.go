@@ -34,7 +34,7 @@ func (l *pollLimit) next() int {
 	switch {
 	case waited > batchTime:
 		l.current = int(time.Duration(l.current) * batchTime / 2 / waited)
-	case waited < batchTime/4 && l.lastRecords >= l.current:
+	case waited < batchTime/4 && 2*l.lastRecords >= l.current: // a source may end a half-full batch at a commit
 		l.current *= 2
 	}
 	l.current = min(max(l.current, leastRecords), l.most)

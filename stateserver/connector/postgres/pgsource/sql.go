@@ -126,6 +126,10 @@ func (r *sqlConsumer) reset() {
 
 // checkDefinitions implements gapHandler.
 func (r *sqlConsumer) checkDefinitions(ctx context.Context, tables []*table) error {
+	if r.independent() && tables != nil { // nothing here would stop the job, and a check precedes the first Open anyway
+		r.usesCheckedAt = time.Now()
+		return nil
+	}
 	for _, t := range tables {
 		if r.spec.SQL.GetSource().GetAssumptions() != nil || t.plan.Id != "" || t.plan.watched {
 			continue
