@@ -52,7 +52,7 @@ func (v *supervisor) reconcile(ctx context.Context, d *holdfastv1.JobDescription
 	v.tidy(ctx, registry)
 	if !v.hasSettled && v.progress.written > v.progress.impeded {
 		v.hasSettled = true
-		v.node.Planned().Forget(ctx, v.name) // or each change of a view would keep a whole state
+		v.node.Planned().Forget(ctx, v.name)
 		v.unusedSlot = v.keepsUnusedSlot(d)
 	}
 	r := &revision{supervisor: v, afresh: v.plan.independent() && troubleOf(d) == diverged}
@@ -201,6 +201,7 @@ func (r *revision) submit(ctx context.Context) error {
 		return err
 	}
 	defer x.close()
+	r.node.Planned().Forget(ctx, r.name) // or each change of a view would keep a whole state
 	r.log.Debug("the job's views change", "added", len(r.additions), "dropped", len(r.broken)+len(r.ended), "afresh", r.afresh)
 	if r.afresh {
 		x.repairs = true

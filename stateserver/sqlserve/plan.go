@@ -27,6 +27,10 @@ func (s *Views) Plan(ctx context.Context, v pgdeclare.View) (plan.Addition, erro
 	if err != nil {
 		return plan.Addition{}, err
 	}
+	rule := postgres.Query(ctx, s.Registry.Conn(), "SELECT min(xmin::text) FROM pg_rewrite WHERE ev_class = to_regclass($1) AND ev_type = '1'", v.Definition)
+	if rule.Err != nil {
+		return plan.Addition{}, rule.Err
+	}
 	var p *planv1.Plan
 	err = db.ForView(ctx, v, func(own catalog.Database) (err error) {
 		p, err = s.planWithInputs(ctx, own, v)
@@ -38,6 +42,9 @@ func (s *Views) Plan(ctx context.Context, v pgdeclare.View) (plan.Addition, erro
 	declaration := &planv1.Declaration{Id: v.ID, Token: v.Token, Owner: v.Owner}
 	for _, o := range p.Operators {
 		declare(o, v, declaration)
+		if views := o.GetSource().GetViews(); views[v.Definition] != "" { // after a replacement, this plan continues until the next has caught up
+			views[v.Definition] += catalog.RuleMark + string(rule.Rows[0][0])
+		}
 		if err := s.setIdentities(ctx, db, o.GetSource()); err != nil {
 			return plan.Addition{}, err
 		}
@@ -97,9 +104,6 @@ func declare(o *planv1.Operator, v pgdeclare.View, declaration *planv1.Declarati
 	}
 	for _, q := range o.GetSource().GetRecomputation().GetQueries() {
 		q.Declaration = declaration
-	}
-	if views := o.GetSource().GetViews(); views[v.Definition] != "" {
-		views[v.Definition] = "" // this plan continues until that of a new definition has caught up
 	}
 	if a := o.GetSource().GetAssumptions(); a != nil { // the job has the privileges of the definition's owner, or the view has a Problem
 		a.Uses = slices.DeleteFunc(a.Uses, func(use *planv1.Use) bool { return use.Relation == v.Definition })

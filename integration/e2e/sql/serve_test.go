@@ -212,3 +212,27 @@ func TestServe_ALargeTableIsReplayedUnderChanges(t *testing.T) {
 	stop()
 	r.readOwnWrites(second)
 }
+
+func TestServe_AViewFollowsObjectsAndNotTheirNames(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.run(`%s; CREATE TYPE mood AS ENUM ('up', 'down'); ALTER TABLE entries ADD mood mood DEFAULT 'up';
+		CREATE FUNCTION f(int) RETURNS int IMMUTABLE RETURN $1 + 1; CREATE FUNCTION g(int) RETURNS int IMMUTABLE RETURN $1 + 2`, ledger)
+	r.serve()
+	const query = "SELECT sum(f(cents)), max(account) FROM entries WHERE mood = 'up'"
+	r.declare(served{"total": query})
+	r.run("CREATE VIEW expected AS %s; SELECT holdfast.create_view('whole', $$%[1]s$$, mode => 'recomputed')", query)
+	for _, migration := range []string{
+		"DELETE FROM entries WHERE id = 1",
+		"ALTER TABLE entries RENAME cents TO x; ALTER TABLE entries RENAME account TO cents; ALTER TABLE entries RENAME x TO account",
+		"ALTER FUNCTION f RENAME TO x; ALTER FUNCTION g RENAME TO f",
+		"ALTER TYPE mood RENAME VALUE 'up' TO 'x'; ALTER TYPE mood RENAME VALUE 'down' TO 'up'",
+		"ALTER TABLE entries RENAME TO old; CREATE TABLE entries (LIKE old INCLUDING ALL)",
+		"DELETE FROM old WHERE id = 2",
+		"TRUNCATE total, whole",
+	} {
+		t.Log(migration)
+		r.run("%s", migration)
+		r.readOwnWrites(served{"total": "TABLE expected", "whole": "TABLE expected"})
+	}
+}

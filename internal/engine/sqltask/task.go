@@ -164,6 +164,9 @@ func (t *task) explain(err error) error {
 	if errors.Is(err, relational.ErrInconsistent) && slices.ContainsFunc(t.Plan.GetOperators(), relational.ToProgram) {
 		err = fmt.Errorf("%w, which for a program is `holdfast run --fresh`", err)
 	}
+	if errors.As(err, new(*budget.Excess)) && errors.As(err, new(*relational.BuildError)) { // the slot would report only the excess
+		return slot.Suspension(errors.New(err.Error()))
+	}
 	if errors.Is(err, relational.ErrTooLarge) || errors.Is(err, relational.ErrInconsistent) || errors.Is(err, catalog.ErrUnanswered) {
 		return slot.Suspension(err)
 	}

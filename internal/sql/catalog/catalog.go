@@ -103,6 +103,9 @@ func ViewDigest(definition string) string {
 	return fmt.Sprintf("%x", sha256.Sum256([]byte(definition)))
 }
 
+// RuleMark may follow a digest, and precedes the version of the view's rule. The digest then counts only while the rule has that version.
+const RuleMark = "@"
+
 // Stream takes the place of a connector's name in a plan, for an edge from or to the program whose query this is. Its records are JSON.
 // With ENCODING_CHANGES they have `op`, `key`, `before` and `after`, in both directions.
 const Stream = "stream"

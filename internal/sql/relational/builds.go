@@ -87,6 +87,10 @@ func (g *buildGate) step(checkpoint uint64) error {
 	if err := g.load(); err != nil {
 		return err
 	}
+	if checkpoint == endOfInput && g.spec.GetGate().GetDeclared() { // a drain has no position, so the changes wait for the next run
+		g.held = "the job has been stopped"
+		return g.storePending()
+	}
 	for _, b := range g.builds {
 		if err := b.look(checkpoint); err != nil {
 			return err

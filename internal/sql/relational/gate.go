@@ -58,6 +58,10 @@ func (g *gate) step(checkpoint uint64) (err error) {
 	if g.held == "" {
 		return g.release(checkpoint)
 	}
+	return g.storePending()
+}
+
+func (g *gate) storePending() error {
 	for _, r := range g.results {
 		if err := r.pending.store(); err != nil {
 			return err

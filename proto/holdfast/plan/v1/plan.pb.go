@@ -2100,7 +2100,7 @@ type Definition struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// FUNCTION, OPERATOR, TYPE, COLLATION or CAST. A type includes the casts to it. CAST has no name, and means the casts that need not be written.
 	Kind UseKind `protobuf:"varint,1,opt,name=kind,proto3,enum=holdfast.plan.v1.UseKind" json:"kind,omitempty"`
-	// Empty means the search path, and "*" all schemas.
+	// Empty means the search path, "*" all schemas, and "*{a,b}" those in the braces.
 	Schema string `protobuf:"bytes,2,opt,name=schema,proto3" json:"schema,omitempty"`
 	Name   string `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	// A hash of the rows of the catalog, or empty if there are none.
@@ -4220,7 +4220,7 @@ func (x *Declaration) GetOwner() string {
 // Premises has what one view assumes of its database, as in Source.
 type Premises struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// A view with an empty digest may have any definition.
+	// A digest that ends with @ and the xmin of the view's rule counts only until that rule is replaced.
 	Views         map[string]string `protobuf:"bytes,1,rep,name=views,proto3" json:"views,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	Assumptions   *Assumptions      `protobuf:"bytes,2,opt,name=assumptions,proto3" json:"assumptions,omitempty"`
 	unknownFields protoimpl.UnknownFields

@@ -12,10 +12,10 @@ import (
 // sqlConsumer emits the tuples and statuses of a SQL job, and heals gaps by reading tables again.
 type sqlConsumer struct {
 	*reader
-	rules         *sqlRules
-	scan          scan
-	status        status
-	usesCheckedAt time.Time
+	rules                         *sqlRules
+	scan                          scan
+	status                        status
+	usesCheckedAt, viewsCheckedAt time.Time
 	// The position was `restsAt` from restsSince on.
 	restsAt    lsn
 	restsSince time.Time
@@ -96,7 +96,7 @@ func (r *sqlConsumer) readTable(ctx context.Context, t *followed) error {
 
 // receive implements pacer.
 func (r *sqlConsumer) receive(ctx context.Context, limit int, until lsn) (ready bool, _ error) {
-	if len(r.unchecked) > 0 && time.Since(r.usesCheckedAt) >= r.Catalog {
+	if len(r.unchecked) > 0 && time.Since(r.viewsCheckedAt) >= time.Second {
 		if err := r.checkViews(ctx); err != nil {
 			return false, err
 		}

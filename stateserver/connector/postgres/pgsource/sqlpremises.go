@@ -1,6 +1,7 @@
 package pgsource
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -27,8 +28,8 @@ func premisesOf(s *planv1.Source, outdated map[int]string) (views map[string]str
 		}
 		proto.Merge(all, r.Premises.Assumptions)
 		for name, digest := range r.Premises.Views {
-			if known := views[name]; known != digest {
-				digest += known
+			if cmp.Or(views[name], digest) != digest {
+				digest = "ambiguous"
 			}
 			views[name] = digest
 		}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 )
@@ -21,6 +22,7 @@ func (c *sqlRules) viewNames() []string {
 func (r *sqlConsumer) checkViews(ctx context.Context) error {
 	r.rules.found = map[string]inlinedView{}
 	clear(r.unchecked)
+	defer func() { r.viewsCheckedAt = time.Now() }()
 	if err := r.rules.readViews(ctx, r.db, r.rules.viewNames()); err != nil {
 		return err
 	}
@@ -30,12 +32,13 @@ func (r *sqlConsumer) checkViews(ctx context.Context) error {
 // compareViews refuses a view that is no longer what the plan has inlined (P15).
 func (c *sqlRules) compareViews(context.Context, *session) error {
 	for _, name := range c.viewNames() {
+		digest, rule, _ := strings.Cut(c.views[name], catalog.RuleMark)
 		switch now, isRead := c.found[name]; {
 		case !isRead:
 			return waiting(fmt.Sprintf("the view %s or one of its tables is locked", name))
 		case !now.Found:
 			return absentTable{needsUser("%s has no view %s; create it, or change the query and submit it with --rebuild", c.database.Place(), name)}
-		case c.views[name] != "" && catalog.ViewDigest(now.Definition) != c.views[name]:
+		case catalog.ViewDigest(now.Definition) != digest && cmp.Or(rule, now.Rule) == now.Rule:
 			return needsRebuild("the definition of the view %s has changed", name)
 		case now.obstacle(name) != "":
 			return needsUser("%s", now.obstacle(name))
@@ -51,6 +54,8 @@ type inlinedView struct {
 	Found      bool
 	Definition string
 	Readable   bool
+	// Rule changes when the view is replaced, and not when a name in it changes.
+	Rule string
 	// Policed names a table whose policies hide rows from the view, and Denied one that the view may not read. Custom is a function or
 	// operator that is not built in, and that Definition may not name. Each may be empty.
 	Policed, Denied, Custom string
@@ -90,33 +95,33 @@ const mayBeHidden = `CASE refclassid WHEN 'pg_proc'::regclass
 			AND (SELECT oprname IN ('=', '<', '<=', '>', '>=') FROM pg_operator WHERE oid = refobjid) END`
 
 const viewQuery = `SELECT id IS NOT NULL AS found, rtrim(pg_get_viewdef(v.oid), ';') AS definition, has_any_column_privilege(v.oid, 'SELECT') AS readable,
-	policed, denied, (SELECT min(pg_describe_object(refclassid, refobjid, 0)) FROM pg_depend
+	policed, denied, w.xmin AS rule, (SELECT min(pg_describe_object(refclassid, refobjid, 0)) FROM pg_depend
 		WHERE classid = 'pg_rewrite'::regclass AND objid = w.oid AND ` + isCustomCode + ` AND ` + mayBeHidden + `) AS custom
 FROM to_regclass($1) id LEFT JOIN pg_class v ON v.oid = id AND v.relkind = 'v' LEFT JOIN pg_rewrite w ON ev_class = v.oid AND ev_type = '1',
 	LATERAL (` + viewAccess + `) access`
 
-// viewsQuery is viewQuery for the keys of the JSON object $1. Printing a view locks its tables, so that happens only where the value is true.
-var viewsQuery = "SELECT json_object_agg(given.key, described) AS views FROM json_each_text($1) given, LATERAL (" +
-	strings.NewReplacer("$1", "given.key", "pg_get_viewdef(v.oid)", "CASE WHEN given.value::bool THEN pg_get_viewdef(v.oid) END").Replace(viewQuery) + ") described"
+// viewsQuery is viewQuery for each name in the JSON array $1.
+var viewsQuery = "SELECT json_object_agg(given.name, described) AS views FROM json_array_elements_text($1) given (name), LATERAL (" +
+	strings.ReplaceAll(viewQuery, "$1", "given.name") + ") described"
 
 // readViews prints views with the same settings as the planner's catalog, and adds them to c.found. It leaves out those that are locked.
 func (c *sqlRules) readViews(ctx context.Context, db *session, names []string) error {
 	if len(names) == 0 {
 		return nil
 	}
-	printed := map[string]bool{}
-	for _, name := range names {
-		printed[name] = c.views[name] != ""
+	encoded, _ := json.Marshal(names) // they are strings
+	wait := givingWay
+	if c.independent() { // the other views wait meanwhile
+		wait = "SET LOCAL lock_timeout = '2ms'; "
 	}
-	encoded, _ := json.Marshal(printed) // it has strings and booleans
-	if err := db.exec(ctx, "BEGIN READ ONLY; SET LOCAL lock_timeout = '20ms'; SET LOCAL search_path = ''; SET LOCAL standard_conforming_strings = on"); err != nil {
+	if err := db.exec(ctx, "BEGIN READ ONLY; "+wait+"SET LOCAL search_path = ''; SET LOCAL standard_conforming_strings = on"); err != nil {
 		return err
 	}
 	err := db.get(ctx, &struct{ Views map[string]inlinedView }{c.found}, viewsQuery, string(encoded))
 	if err != nil && !hasCode(err, lockNotAvailable) {
 		return err
 	}
-	if ended := db.commit(ctx); ended != nil || err == nil || len(names) == 1 {
+	if ended := db.commit(ctx); ended != nil || err == nil || len(names) == 1 || !c.independent() {
 		return ended
 	}
 	half := len(names) / 2

@@ -53,7 +53,8 @@ SELECT id, relation::regclass, definition::regclass, (SELECT nspname FROM pg_nam
     WHEN definition IS NULL THEN
         'its definition was dropped, probably by a CASCADE; call holdfast.create_view with replace => true, or holdfast.drop_view'
     WHEN b.owner <> relowner THEN
-        format('its table and its definition have different owners; to have the query run as %s, run: ALTER VIEW holdfast.%I OWNER TO %1$s',
+        format('its table and its definition have different owners; to have the query run as %s, run: '
+            'GRANT CREATE ON SCHEMA holdfast TO %1$s; ALTER VIEW holdfast.%I OWNER TO %1$s',
             relowner::regrole, id)
     WHEN ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = relation AND attnum > 0 AND NOT attisdropped ORDER BY attnum)
         <> ARRAY(SELECT atttypid FROM pg_attribute WHERE attrelid = definition AND attnum > 0 ORDER BY attnum) THEN

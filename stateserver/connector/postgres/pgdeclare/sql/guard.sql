@@ -16,9 +16,10 @@ CREATE OR REPLACE FUNCTION holdfast.check_write(relation regclass, operation tex
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp AS $$
 DECLARE
     owns boolean := pg_has_role(holdfast.owner_of(relation), 'USAGE');
+    loads_dump boolean := path = '' AND current_setting('row_security') = 'off' AND current_setting('check_function_bodies') = 'off';
 BEGIN
-    -- These are the settings of a dump. One with only data meets the guard, and replaces the token in the only way that works meanwhile.
-    IF owns AND operation = 'INSERT' AND path = '' AND current_setting('row_security') = 'off' AND current_setting('check_function_bodies') = 'off' THEN
+    -- A dump with only data meets the guard, and test suites truncate all tables. Renaming is the only way to replace the token meanwhile.
+    IF owns AND (operation = 'TRUNCATE' OR operation = 'INSERT' AND loads_dump) THEN
         EXECUTE format('ALTER TRIGGER holdfast_guard ON %s RENAME TO holdfast_restoring', relation);
         EXECUTE format('ALTER TRIGGER holdfast_restoring ON %s RENAME TO holdfast_guard', relation);
         RETURN;

@@ -6,7 +6,8 @@ LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
 BEGIN
     IF NOT has_schema_privilege('holdfast', 'CREATE') THEN
         RAISE insufficient_privilege USING MESSAGE = 'permission denied for schema holdfast',
-            HINT = format('To let this role declare views, run: GRANT CREATE ON SCHEMA holdfast TO %I', current_user);
+            HINT = format('To let this role declare views, run: GRANT CREATE ON SCHEMA holdfast TO %I. '
+                'The user of "holdfast sql serve" must also be a member of the role.', current_user);
     END IF;
     IF mode IS NULL OR mode NOT IN ('auto', 'incremental', 'recomputed') THEN
         RAISE invalid_parameter_value USING MESSAGE = format('mode must be auto, incremental or recomputed, got %L', mode);
