@@ -29,6 +29,7 @@ SELECT d.id, d.relation, d.definition, d.schema, d.name, d.owner, d.problem, r.b
     END AS lag,
     CASE
         WHEN d.problem IS NOT NULL THEN d.problem
+        WHEN NOT job.runs AND pg_is_in_recovery() THEN 'a replica cannot see the job; read the state on the primary'
         WHEN NOT job.runs THEN 'no job serves this database, or the job cannot reach it; run "holdfast sql serve"'
         WHEN r.error IS NULL OR pg_has_role(d.owner, 'USAGE') THEN r.error
         ELSE format('the cause may quote values, so only the role %s sees it', d.owner)

@@ -29,6 +29,7 @@ LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off SET plan_ca
 DECLARE
     began timestamptz := clock_timestamp();
     since timestamptz;
+    reached timestamptz;
     last_state text;
     followed text[] := '{}';
     own_goal pg_lsn := goal;
@@ -51,7 +52,13 @@ BEGIN
             own_goal := pg_current_wal_insert_lsn();
             CONTINUE;
         END IF;
-        EXIT WHEN s.lsn >= own_goal;
+        IF s.lsn >= own_goal THEN
+            -- The job's report follows the rows, and the caller may look at the state next.
+            reached := coalesce(reached, clock_timestamp());
+            EXIT WHEN s.state IN ('current', 'stopped') OR clock_timestamp() > least(deadline, reached + interval '2 s');
+            PERFORM pg_sleep(0.05);
+            CONTINUE;
+        END IF;
         IF s.state IS DISTINCT FROM last_state THEN
             last_state := s.state;
             since := clock_timestamp();
