@@ -207,5 +207,7 @@ func (v *verification) definitions(ctx context.Context, settings map[string]stri
 	defer registry.Close()
 	declared, planned := &sqlserve.Views{Registry: registry}, viewsOf(v.stored)
 	_, err = declared.List(ctx)
-	return func(r *planv1.Result) (string, string) { return declared.Definitions(r, planned[viewID(r)].premises, settings) }, err
+	return func(r *planv1.Result) (string, string) {
+		return declared.Definitions(r, planned[viewID(r)].premises, settings)
+	}, err
 }

@@ -95,7 +95,11 @@ func (Sink) Open(_ context.Context, a connector.Assignment, spec connector.Spec,
 	if err != nil {
 		return nil, err
 	}
-	return &target{config: c, Assignment: a, env: env, lockTimeout: firstLockTimeout}, nil
+	t := &target{config: c, Assignment: a, env: env, lockTimeout: firstLockTimeout}
+	if c.gate.GetDeclared() {
+		return share(t, spec.Properties), nil
+	}
+	return t, nil
 }
 
 // Probe implements [connector.Prober].

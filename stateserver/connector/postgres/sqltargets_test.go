@@ -125,7 +125,7 @@ func (d database) owners(t *testing.T) {
 	results := []*planv1.Result{d.view(t, "contested", "k int")}
 	attend := func(r *postgres.Registry) *postgres.RivalError {
 		found, err := r.Attend(t.Context(), func() bool { return true })
-		require.NoError(t, errors.Join(err, r.Report(t.Context(), "failed", "it's $1")))
+		require.NoError(t, errors.Join(err, r.Report(t.Context(), "failed", "it's $1", nil)))
 		return found.Rival
 	}
 	first := d.registry(t, postgres.Owner{Cluster: "a", Job: "job", Results: results})
@@ -150,7 +150,7 @@ func (d database) omitted(t *testing.T) {
 	for _, script := range [][]*planv1.Result{results, results[:1]} {
 		r := d.registry(t, postgres.Owner{Cluster: "a", Job: "shrinks", Results: script})
 		_, err := r.Attend(t.Context(), func() bool { return true })
-		require.NoError(t, errors.Join(err, r.Report(t.Context(), "current", "")))
+		require.NoError(t, errors.Join(err, r.Report(t.Context(), "current", "", nil)))
 	}
 	d.expect(t, "SELECT name, state FROM holdfast_status WHERE job = 'shrinks' ORDER BY 1", "kept|current", "omitted|stopped")
 }
@@ -162,9 +162,9 @@ func (d database) reportDuringClaim(t *testing.T) {
 	_, err := leader.Attend(t.Context(), func() bool { return true })
 	require.NoError(t, err)
 	require.NoError(t, command.BeginClaim(t.Context(), false))
-	require.NoError(t, leader.Report(t.Context(), "current", ""))
+	require.NoError(t, leader.Report(t.Context(), "current", "", nil))
 	_, err = command.Commit(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, leader.Report(t.Context(), "current", ""))
+	require.NoError(t, leader.Report(t.Context(), "current", "", nil))
 	d.expect(t, "SELECT state FROM holdfast_status WHERE job = 'reported'", "current")
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 )
@@ -17,17 +18,19 @@ const scanLimits = `SET tcp_user_timeout = '5min'; SET idle_in_transaction_sessi
 
 // guardLoop ends the server's process with the given id once a statement waits for one of its locks, because all later writes would wait
 // for that statement. The loop runs in the server, so it also works while the job is stalled or frozen, and ends with the scan's transaction.
-const guardLoop = `SET ROLE NONE; DO $$ BEGIN
+const guardLoop = `SET LOCAL ROLE NONE;
+SELECT set_config(name, '0', true) FROM pg_settings WHERE name IN ('statement_timeout', 'transaction_timeout');
+DO $$ BEGIN
 	WHILE EXISTS (SELECT FROM pg_locks WHERE pid = %d) LOOP
 		PERFORM pg_terminate_backend(%[1]d) FROM pg_locks WHERE NOT granted AND locktype = 'relation' AND %[1]d = ANY (pg_blocking_pids(pid));
 		PERFORM pg_sleep(0.1);
 	END LOOP;
 END $$`
 
-// A scan reads a table without a key as one chunk, with one query on a connection of its own (P16). The slot waits meanwhile.
+// A scan reads a table without a key as one chunk, with one query on a connection of its own (P16). The slot waits meanwhile, and the
+// reader's connection runs guardLoop.
 type scan struct {
-	// `guard` runs guardLoop.
-	db, guard *session
+	db *session
 	// `rows` is nil until the scan has a snapshot that counts.
 	rows  *pgconn.ResultReader
 	table *followed
@@ -42,9 +45,6 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 		if s.db, err = r.dialForScan(ctx); err != nil {
 			return err
 		}
-		if s.guard, err = r.dialForScan(ctx); err != nil {
-			return err
-		}
 	}
 	seen, err := r.beginReading(ctx, s.db, t)
 	if seen == nil || err != nil {
@@ -57,7 +57,9 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	if err := s.db.get(ctx, &process, "SELECT pg_backend_pid() AS pid"); err != nil {
 		return err
 	}
-	s.guard.pg.Exec(context.Background(), fmt.Sprintf(guardLoop, process.PID))
+	if err := r.db.start(fmt.Sprintf(guardLoop, process.PID)); err != nil {
+		return err
+	}
 	_, names := t.current.blankRow()
 	sql, patience := fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), queryTimeout
 	if s.proxied = r.readsAsOwner(t.table); s.proxied {
@@ -106,7 +108,10 @@ func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) 
 	encode := r.chunkEncoder(s.table)
 	for b.Len() < limit && b.Bytes() < batchBytes {
 		if !s.rows.NextRow() {
-			return s.finish(ctx)
+			if err := s.finish(ctx); err != nil {
+				return err
+			}
+			return r.db.awaitIdle(ctx)
 		}
 		row.set(s.rows.Values())
 		rec, err := encode(r.scratch[:0], row)
@@ -140,8 +145,22 @@ func (s *scan) close() {
 	if s.db != nil {
 		s.db.close()
 	}
-	if s.guard != nil {
-		s.guard.close()
-	}
 	*s = scan{}
+}
+
+// start sends statements without waiting for them. Until awaitIdle, the session may only be asked whether it has ended.
+func (s *session) start(sql string) error {
+	s.pg.Frontend().SendQuery(&pgproto3.Query{String: sql})
+	return s.pg.Frontend().Flush()
+}
+
+func (s *session) awaitIdle(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // if the statements have failed early, `ended` has taken the answer
+	defer cancel()
+	for {
+		m, err := s.pg.ReceiveMessage(ctx)
+		if _, isIdle := m.(*pgproto3.ReadyForQuery); isIdle || err != nil {
+			return err
+		}
+	}
 }

@@ -54,6 +54,9 @@ func (r *sqlConsumer) atBoundary() bool {
 }
 
 func (r *sqlConsumer) isVerifyDue(b *source.Batch) bool {
+	if r.scan.rows != nil { // the connection is busy
+		return false
+	}
 	if r.status.doubts || !r.status.unseenSince.IsZero() {
 		return true
 	}
@@ -65,7 +68,7 @@ func (r *sqlConsumer) isVerifyDue(b *source.Batch) bool {
 	if r.separate() && r.unreadTable() != nil { // the other tables must be open between two chunks
 		pause = 0
 	}
-	isReading := r.chunk.table != nil || r.scan.rows != nil // a check may replace the layout of the rows
+	isReading := r.chunk.table != nil // a check may replace the layout of the rows
 	return !isReading && r.atBoundary() && r.status.verified != r.state.At.Next && time.Since(r.status.verifiedAt) >= pause
 }
 
