@@ -5,9 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // mostSamples limits the history of a lagMeter. A view that is further behind keeps the time that it has.
@@ -28,19 +29,21 @@ type sample struct {
 }
 
 // note takes a description, and an end of the log that was read after it.
-func (m *lagMeter) note(d *holdfastv1.JobDescription, flushed string, now time.Time) {
+func (m *lagMeter) note(d *holdfastv1.JobDescription, s *stored, flushed string, now time.Time) {
 	m.readUntil = cmp.Or(m.readUntil, now)
-	i := slices.IndexFunc(d.GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool { return traits.OfSource(o.GetSource()).GetHoldsSlot() })
-	if i < 0 {
+	followed := s.operators(func(o *planv1.Operator) bool {
+		return readsDatabase(o) && o.GetSource().Recomputation == nil && connectorOf(o).Topics[0] != catalog.NoTables
+	})
+	if len(followed) == 0 {
 		m.samples = nil
 		if d.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_RUNNING {
 			m.readUntil = now
 		}
 		return
 	}
-	uid := d.Spec.Operators[i].Uid
-	for _, s := range d.GetSubtasks() {
-		if f := s.GetFlow(); s.GetOperatorUid() == uid && f != nil && f.LagMs != nil {
+	uid := followed[0].Uid
+	for _, subtask := range d.GetSubtasks() {
+		if f := subtask.GetFlow(); subtask.GetOperatorUid() == uid && f != nil && f.LagMs != nil {
 			m.readUntil = now.Add(-time.Duration(f.GetLagMs()) * time.Millisecond)
 		}
 	}

@@ -18,6 +18,8 @@ import (
 // stallLimit is how long checkpoints or commits may be overdue before the results count as delayed.
 const stallLimit = 10 * time.Second
 
+const catchingUp = "the job is catching up"
+
 const correctRows = "; correct or delete the rows on which the query fails"
 
 func statusOf(state, cause string) *holdfastv1.ResultStatus {
@@ -101,7 +103,7 @@ func (p *progress) status(d *holdfastv1.JobDescription, now time.Time) (_ *holdf
 	case overdue:
 		return statusOf(jobview.Delayed, "the job is still computing its next checkpoint"), ""
 	case p.written <= p.impeded:
-		return statusOf(jobview.Delayed, "the job is catching up"), ""
+		return statusOf(jobview.Delayed, catchingUp), ""
 	}
 	return statusOf(jobview.Current, ""), ""
 }

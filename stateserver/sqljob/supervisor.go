@@ -177,7 +177,7 @@ func (v *supervisor) look(ctx context.Context) (err error) {
 	if v.plan.buildGate() != nil {
 		err = v.keepViews(ctx, d, v.complete(own))
 	} else {
-		v.lag.note(d, "", time.Now())
+		v.lag.note(d, v.plan, "", time.Now())
 	}
 	v.service.statuses.Store(v.jobID, v.withViews(v.complete(own), d))
 	v.heal(ctx, d, own)
@@ -198,6 +198,8 @@ func (v *supervisor) complete(own *holdfastv1.ResultStatus) *holdfastv1.ResultSt
 		s = statusOf(jobview.Altered, strings.Join(v.findings.Doubts, "; "))
 	case s.State == jobview.Current && v.lateness != "":
 		return statusOf(jobview.Delayed, v.lateness)
+	case s.State == jobview.Current && v.plan.buildGate() == nil && v.lag.since(time.Time{}, time.Now()) > stallLimit+v.settings.interval():
+		return statusOf(jobview.Delayed, catchingUp)
 	case s.State == jobview.Current:
 		return s
 	case s.State == jobview.Delayed && len(v.blockers) > 0:

@@ -67,7 +67,7 @@ func (s *viewState) set(state, cause string) {
 func (v *supervisor) assess(d *holdfastv1.JobDescription, own *holdfastv1.ResultStatus) {
 	now, earlier := time.Now(), map[string]viewState{}
 	v.lag.readUntil = cmp.Or(v.lag.readUntil, v.rows[""].CommittedAt)
-	v.lag.note(d, v.pulse.Flushed, now)
+	v.lag.note(d, v.plan, v.pulse.Flushed, now)
 	v.commonLag = v.lag.since(v.lag.behind(v.rows[""].LSN), now)
 	for _, s := range v.states {
 		earlier[s.ID] = s
@@ -133,7 +133,7 @@ func (v *supervisor) assessBuild(s *viewState, p plannedView, own *holdfastv1.Re
 	case s.State == jobview.Current && isLate && p.Query != nil:
 		s.set(jobview.Delayed, cmp.Or(own.Cause, "the database has yet to recompute the view; sql.recompute.share limits its time for that"))
 	case s.State == jobview.Current && isLate:
-		s.set(jobview.Delayed, cmp.Or(own.Cause, "the job is catching up"))
+		s.set(jobview.Delayed, cmp.Or(own.Cause, catchingUp))
 	}
 }
 

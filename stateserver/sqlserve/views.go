@@ -80,6 +80,8 @@ func inlinedBy(premises *planv1.Premises) func(pgdeclare.View) bool {
 // connection, and gives the result its present name.
 func (s *Views) Definitions(r *planv1.Result, premises *planv1.Premises, settings map[string]string) (text, obstacle string) {
 	v, listed := s.listed[r.Build.Declaration.Id]
+	settings = maps.Clone(settings)
+	settings["search_path"] = v.Settings["search_path"] // the names in a definition are resolved
 	switch {
 	case !listed:
 		return "", "it has been dropped"
