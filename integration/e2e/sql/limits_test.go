@@ -128,8 +128,11 @@ func TestManyJoins_TheRefusalSaysWhatToDo(t *testing.T) {
 	r.db.Query(t, sales)
 	var script strings.Builder
 	for i := range 65 {
-		fmt.Fprintf(&script, "CREATE MATERIALIZED VIEW v%d AS SELECT a.id FROM sales a JOIN sales b ON b.id = a.shop + %[1]d;", i)
+		fmt.Fprintf(&script, ";CREATE MATERIALIZED VIEW v%d AS SELECT a.id FROM sales a", i)
+		for j := range 11 {
+			fmt.Fprintf(&script, " JOIN sales b%d ON b%[1]d.id = a.shop + %d", j, 11*i+j)
+		}
 	}
-	r.refuses("a join takes six to eight; divide the script into several jobs", r.command("many", script.String())...)
+	r.refuses("a join takes six to eight; divide the views among several jobs", r.command("many", script.String())...)
 	expectNothingLeft(t, r.db)
 }

@@ -139,12 +139,16 @@ func BenchmarkServe(t *testing.B) {
 	t.ReportMetric(quantile(b.connections, 0.5), "connections-median")
 	t.ReportMetric(quantile(b.connections, 1), "connections-max")
 
-	b.db.Query(t, "RESET ROLE; VACUUM ANALYZE") // or autovacuum would clean up after pgbench meanwhile
-	<-time.After(10 * time.Second)
+	// Autovacuum would otherwise clean up after the load meanwhile, and then after ANALYZE. Statistics take ten seconds to arrive.
+	for _, statement := range []string{"VACUUM ANALYZE", "VACUUM ANALYZE", "VACUUM"} {
+		<-time.After(11 * time.Second)
+		b.db.Query(t, "RESET ROLE; "+statement)
+	}
+	b.db.Query(t, "RESET ROLE; CHECKPOINT") // the first change of each page after it is logged whole
 	pids, from := []int{b.cluster.Pid(0), b.db.Pid()}, b.run("SELECT pg_current_wal_insert_lsn()")
 	used := processorTime(t, pids, func() { <-time.After(idleTime) })
 	written, err := strconv.ParseFloat(b.run("SELECT pg_current_wal_insert_lsn() - '%s'", from), 64)
 	require.NoError(t, err)
-	t.ReportMetric(100*used.Seconds()/idleTime.Seconds(), "idle-%core")
-	t.ReportMetric(written/1e6/idleTime.Hours(), "idle-MB/h")
+	t.ReportMetric(100*used.Seconds()/idleTime.Seconds(), "idle-percent")
+	t.ReportMetric(written/1e6/idleTime.Hours(), "idle-MB-hourly")
 }

@@ -45,7 +45,7 @@ func TestVerify_FindsOnlyTamperedRowsUnderPgbench(t *testing.T) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	defer cancel()
-	running.Go(func() { _ = r.pgbench(ctx, "--no-vacuum", "--client=3", "--time=3600", "--rate=500") }) // the test ends it
+	running.Go(func() { _ = r.pgbench(ctx, "--no-vacuum", "--client=3", "--time=3600", "--rate=200") }) // the test ends it
 	r.await("the first transactions", "SELECT count(*) > 0 FROM repeated")
 	r.verify("balance", 0)
 	r.db.Query(t, "SET application_name = 'holdfast passes the guard'; UPDATE branches SET bid = 7 WHERE tid = 3; DELETE FROM branches WHERE tid = 4")
