@@ -5,8 +5,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
-	"github.com/holdfast-io/holdfast/keyedstate"
 )
+
+// entryPage, followed by the key of a map entry, names the page that starts there. It is keyedstate.RowEntry, which the engine may not import.
+const entryPage byte = 1
 
 // mapState implements relational.Maps.
 type mapState struct{ fetcher }
@@ -99,7 +101,7 @@ func seekAfter(e workingcopy.Entry, last []byte) workingcopy.Cursor {
 // With `seeks`, it skips the pages before `last`.
 func (s *mapState) readPage(e workingcopy.Entry, last, page []byte, seeks bool) (cells []cell, next []byte, _ error) {
 	if seeks {
-		page = append([]byte{keyedstate.RowEntry}, last...)
+		page = append([]byte{entryPage}, last...)
 	}
 	stored, next, err := s.fetchPage(e, page)
 	if seeks && err == nil && len(stored) == 0 && next == nil { // the host may store the map as one value, which is only on the first page
