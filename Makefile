@@ -296,6 +296,10 @@ bench-postgres-source: postgres ## the reader of the PostgreSQL source beside De
 bench-sql-modes: ## delegating views on tenfold tables, and the database's time for recomputed views: four minutes
 	scripts/postgres-newest.sh --extensions go test ./integration/e2e/sql -v -run='^$$' -bench='Delegation|Share' -benchtime=1x -timeout=1h $(TEST_ARGS)
 
+.PHONY: bench-sql-serve
+bench-sql-serve: ## 100 served views, while they are created under pgbench and then while idle: twenty minutes
+	scripts/postgres-newest.sh go test ./integration/e2e/sql -v -run='^$$' -bench=Serve -benchtime=1x -timeout=1h -sql.views=100 $(TEST_ARGS)
+
 .PHONY: bench-sql
 bench-sql: postgres ## SQL's latency and growth, Nexmark beside Flink (FLINK_LIB), and TPC-H (TPCH_DIR) beside a refresh: an hour
 	HOLDFAST_TEST_PATIENCE=10m go test ./integration/e2e/sql -v -run='^$$' -bench=. -benchtime=1x -timeout=2h -sql.tpch='$(TPCH_DIR)' $(TEST_ARGS)

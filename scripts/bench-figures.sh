@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-suites=(flink python sql-nexmark connectors failover publish recovery languages jobs sql sql-modes tpch large-state)
+suites=(flink python sql-nexmark connectors failover publish recovery languages jobs sql sql-modes sql-serve tpch large-state)
 commit=$(git rev-parse --short=8 HEAD)
 results=$PWD/build/figures/$commit
 
@@ -72,6 +72,7 @@ measure() {
     languages) go_benchmarks bench-languages ;;
     jobs) at_once bin/holdfast bench jobs --jobs 500 ;;
     sql) go_benchmarks bench-sql "-bench='Latency|Growth'" ;;
+    sql-serve) go_benchmarks bench-sql-serve ;;
     sql-modes) go_benchmarks bench-sql-modes ;;
     # These include the best and the worst queries of a run of all.
     tpch) TPCH_DIR=$(realpath "$TPCH_DIR") go_benchmarks bench-sql "-bench='TPCH/q(1|3|5|8|13|18|19|20)\b'" ;;

@@ -239,6 +239,19 @@ def sql() -> str:
     return "\n\n".join([origin("sql"), markdown(["a transaction changes", *loads.values()], rows), summary])
 
 
+def sql_serve() -> str:
+    """A hundred served views, under load and idle."""
+    measured = benchmarks("sql-serve")
+    m = measured["Serve"] | measured["ServeLog"]
+    rows = [
+        ["a commit reaches a healthy view: median, 99 of 100, slowest", ", ".join(cell(m[f"s-{k}"], "s") for k in ("median", "p99", "max"))],
+        ["connections: median, most", f"{m['connections-median']:.0f}, {m['connections-max']:.0f}"],
+        ["idle: the node and the database", cell(m["idle-percent"], "% of a core")],
+        ["idle: WAL", cell(m["idle-MB-hourly"], "MB an hour")],
+    ]
+    return "\n\n".join([origin("sql-serve"), markdown(["", ""], rows)])
+
+
 def sql_modes() -> str:
     """Delegating views on tenfold tables, and the database's time for recomputed views."""
     measured = benchmarks("sql-modes")
@@ -403,6 +416,7 @@ def main() -> None:
             "flink": flink(),
             "python": python(),
             "sql": sql(),
+            "sql-serve": sql_serve(),
             "sql-modes": sql_modes(),
             "sql-nexmark": sql_nexmark(),
             "tpch": tpch(),

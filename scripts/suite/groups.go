@@ -306,6 +306,10 @@ var releaseGroups = []group{
 	},
 	{name: "sql", tier: release, packages: list("integration/sqlcheck"), tests: "^TestLogic_", variant: true, flags: logicFlags(), needs: list("postgres"), limit: longRun},
 	{
+		name: "sql", tier: release, packages: list("integration/e2e/sql"), tests: "^TestServe_ViewsComeAndGo", variant: true,
+		flags: list("-sql.views=100"), needs: list("programs", "postgres"), limit: longRun,
+	},
+	{
 		name: "sql", tier: release, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
 		flags: list("-sql.queries=100"), needs: list("programs", "postgres"), limit: longRun,
 	},

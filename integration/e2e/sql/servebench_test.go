@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -144,11 +145,27 @@ func BenchmarkServe(t *testing.B) {
 		<-time.After(11 * time.Second)
 		b.db.Query(t, "RESET ROLE; "+statement)
 	}
+	b.db.Query(t, "RESET ROLE; CHECKPOINT")
+	used := processorTime(t, []int{b.cluster.Pid(0), b.db.Pid()}, func() { <-time.After(idleTime) })
+	t.ReportMetric(100*used.Seconds()/idleTime.Seconds(), "idle-percent")
+}
+
+// BenchmarkServeLog measures the WAL of idle views from one checkpoint of PostgreSQL to the next. It first lets autovacuum finish.
+func BenchmarkServeLog(t *testing.B) {
+	const settleTime, checkpointTime = 4 * time.Minute, 5 * time.Minute
+	b := newBank(t, 1)
+	b.stop()
+	var migration strings.Builder
+	for i := len(b.views); i < *servedViews; i++ {
+		fmt.Fprintf(&migration, "SELECT holdfast.create_view('v%d', $$%s$$);", i, fmt.Sprintf(bankQueries[i%len(bankQueries)], i))
+	}
+	b.run("%s", migration.String())
+	b.await("all views", "SELECT bool_and(state = 'current') FROM holdfast.views")
+	<-time.After(settleTime)
 	b.db.Query(t, "RESET ROLE; CHECKPOINT") // the first change of each page after it is logged whole
-	pids, from := []int{b.cluster.Pid(0), b.db.Pid()}, b.run("SELECT pg_current_wal_insert_lsn()")
-	used := processorTime(t, pids, func() { <-time.After(idleTime) })
+	from := b.run("SELECT pg_current_wal_insert_lsn()")
+	<-time.After(checkpointTime)
 	written, err := strconv.ParseFloat(b.run("SELECT pg_current_wal_insert_lsn() - '%s'", from), 64)
 	require.NoError(t, err)
-	t.ReportMetric(100*used.Seconds()/idleTime.Seconds(), "idle-percent")
-	t.ReportMetric(written/1e6/idleTime.Hours(), "idle-MB-hourly")
+	t.ReportMetric(written/1e6/checkpointTime.Hours(), "idle-MB-hourly")
 }
