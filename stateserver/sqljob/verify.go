@@ -176,7 +176,8 @@ func (v *verification) compare(ctx context.Context, comparison *pgverify.Compari
 	room := maxShown
 	for _, view := range v.comparable {
 		definitions, obstacle := definitionsOf(view.Result)
-		if view.report.Obstacle = cmp.Or(obstacle, v.obstacleOfBuild(view.Result)); view.report.Obstacle != "" {
+		view.report.Obstacle = cmp.Or(obstacle, v.obstacleOfBuild(view.Result))
+		if view.report.Obstacle != "" {
 			continue
 		}
 		question, err := plan.ForDatabase(definitions, db.Info().Schema, view.Result, find)

@@ -62,7 +62,8 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	}
 	_, names := t.current.blankRow()
 	sql, patience := fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), queryTimeout
-	if s.proxied = r.readsAsOwner(t.table); s.proxied {
+	s.proxied = r.readsAsOwner(t.table)
+	if s.proxied {
 		patience = time.Hour // it reads all rows before it returns the first
 		if sql, err = (rowQuery{sql: sql, width: len(names)}).asOwner(ctx, s.db, t.table); err != nil {
 			return err
