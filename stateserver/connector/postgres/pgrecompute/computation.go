@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,6 +38,14 @@ const preamble = `SELECT concat(pg_current_wal_flush_lsn(), ' ',
 // rewrittenQuery finds a locked table that got a new file after the snapshot, to which it then looks empty.
 const rewrittenQuery = `SELECT 1 FROM pg_locks JOIN pg_class c ON c.oid = relation
 	WHERE pid = pg_backend_pid() AND relkind IN ('r', 'm') AND relfilenode NOT IN (0, pg_catalog.pg_relation_filenode(c.oid))`
+
+// checkedQuery runs rewrittenQuery after the last row of a query, since a function locks its tables only when it is called. It fails with
+// rewrittenMark in the message, because the locks are gone once the cursor can be read.
+const checkedQuery = "WITH result AS MATERIALIZED (%s\n)" + ` SELECT * FROM result
+	WHERE (SELECT CASE WHEN EXISTS (` + rewrittenQuery + ` AND total >= 0) THEN ('` + rewrittenMark + `' || total)::bool ELSE true END
+		FROM (SELECT count(*) AS total FROM result) counted)`
+
+const rewrittenMark = "holdfast: a table was rewritten meanwhile; rows: "
 
 const blockedQuery = "SELECT 1 FROM pg_locks WHERE CASE WHEN NOT granted AND locktype = 'relation' THEN $1::int = ANY (pg_blocking_pids(pid)) END"
 
@@ -122,6 +131,9 @@ func (c *computation) declare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if c.result.periodic && !pgdeclare.NeedsProxy(c.pg, q.Owner) { // a proxy has its own check
+		text = fmt.Sprintf(checkedQuery, text)
+	}
 	if err := each(ctx, c.pg, "DECLARE holdfast NO SCROLL CURSOR WITH HOLD FOR "+text); err != nil {
 		return err
 	}
@@ -129,7 +141,11 @@ func (c *computation) declare(ctx context.Context) error {
 		return cmp.Or(err, errYielded)
 	}
 	// Temporary views would keep their tables from being altered, and a function may have changed the text forms.
-	return q.leave(ctx, c.pg, "COMMIT; DISCARD TEMP; RESET ALL; SET LOCAL synchronous_commit = off; SET application_name = '"+busyName+"'")
+	err = q.leave(ctx, c.pg, "COMMIT; DISCARD TEMP; RESET ALL; SET LOCAL synchronous_commit = off; SET application_name = '"+busyName+"'")
+	if err != nil && strings.Contains(err.Error(), rewrittenMark) {
+		return errYielded
+	}
+	return err
 }
 
 // giveWay returns errYielded once a statement waits for a lock of the query, because all later writes would wait for that statement.
