@@ -1017,12 +1017,34 @@ class JobSummary(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., results: _Optional[_Union[ResultStatus, _Mapping]] = ...) -> None: ...
 
 class ResultStatus(_message.Message):
-    __slots__ = ("state", "cause")
+    __slots__ = ("state", "cause", "views", "standby")
     STATE_FIELD_NUMBER: _ClassVar[int]
     CAUSE_FIELD_NUMBER: _ClassVar[int]
+    VIEWS_FIELD_NUMBER: _ClassVar[int]
+    STANDBY_FIELD_NUMBER: _ClassVar[int]
     state: str
     cause: str
-    def __init__(self, state: _Optional[str] = ..., cause: _Optional[str] = ...) -> None: ...
+    views: _containers.RepeatedCompositeFieldContainer[ViewStatus]
+    standby: bool
+    def __init__(self, state: _Optional[str] = ..., cause: _Optional[str] = ..., views: _Optional[_Iterable[_Union[ViewStatus, _Mapping]]] = ..., standby: _Optional[bool] = ...) -> None: ...
+
+class ViewStatus(_message.Message):
+    __slots__ = ("name", "mode", "state", "cause", "lag_ms", "table_bytes", "state_bytes")
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    MODE_FIELD_NUMBER: _ClassVar[int]
+    STATE_FIELD_NUMBER: _ClassVar[int]
+    CAUSE_FIELD_NUMBER: _ClassVar[int]
+    LAG_MS_FIELD_NUMBER: _ClassVar[int]
+    TABLE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
+    name: str
+    mode: str
+    state: str
+    cause: str
+    lag_ms: int
+    table_bytes: int
+    state_bytes: int
+    def __init__(self, name: _Optional[str] = ..., mode: _Optional[str] = ..., state: _Optional[str] = ..., cause: _Optional[str] = ..., lag_ms: _Optional[int] = ..., table_bytes: _Optional[int] = ..., state_bytes: _Optional[int] = ...) -> None: ...
 
 class ReadHistoryRequest(_message.Message):
     __slots__ = ("job",)
@@ -1963,7 +1985,7 @@ class ReportProcessExitResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SubmitSqlRequest(_message.Message):
-    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove", "accept_loss")
+    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove", "accept_loss", "serve")
     class DatabaseEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -1987,6 +2009,7 @@ class SubmitSqlRequest(_message.Message):
     REQUEST_ID_FIELD_NUMBER: _ClassVar[int]
     REMOVE_FIELD_NUMBER: _ClassVar[int]
     ACCEPT_LOSS_FIELD_NUMBER: _ClassVar[int]
+    SERVE_FIELD_NUMBER: _ClassVar[int]
     text: str
     name: str
     database: _containers.ScalarMap[str, str]
@@ -1996,7 +2019,8 @@ class SubmitSqlRequest(_message.Message):
     request_id: str
     remove: bool
     accept_loss: bool
-    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ..., accept_loss: _Optional[bool] = ...) -> None: ...
+    serve: bool
+    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ..., accept_loss: _Optional[bool] = ..., serve: _Optional[bool] = ...) -> None: ...
 
 class SubmitSqlResponse(_message.Message):
     __slots__ = ("name", "job_id", "joined", "bounded", "warnings", "explanation", "dropped", "output_uid", "columns")
