@@ -979,10 +979,22 @@ type Column struct {
 	Field []string `protobuf:"bytes,4,rep,name=field,proto3" json:"field,omitempty"`
 	// Set if the type was inferred from a sample of files.
 	Inferred bool `protobuf:"varint,5,opt,name=inferred,proto3" json:"inferred,omitempty"`
-	// Set if the column of a topic is not a field, but the record's "timestamp", "offset" or "partition".
+	// Set if the column of a topic is not a field, but the record's "timestamp", "offset", "partition", "topic", "key", "value",
+	// "headers" or "header". `field` then has a path in the key, or the name of the header.
 	Metadata string `protobuf:"bytes,45,opt,name=metadata,proto3" json:"metadata,omitempty"`
 	// Set if a program gets the column as a string with PostgreSQL's text, in UTC.
-	AsText        bool `protobuf:"varint,60,opt,name=as_text,json=asText,proto3" json:"as_text,omitempty"`
+	AsText bool `protobuf:"varint,60,opt,name=as_text,json=asText,proto3" json:"as_text,omitempty"`
+	// Set if records have this date or time as a number of "days", "seconds", "milliseconds", "microseconds" or "nanoseconds".
+	Unit string `protobuf:"bytes,130,opt,name=unit,proto3" json:"unit,omitempty"`
+	// Set if a field of a topic's values is also in its keys.
+	InKey bool `protobuf:"varint,131,opt,name=in_key,json=inKey,proto3" json:"in_key,omitempty"`
+	// Set if a plain key or value has this number in big-endian bytes.
+	Binary bool `protobuf:"varint,132,opt,name=binary,proto3" json:"binary,omitempty"`
+	// Set if a target gets this numeric, or array of numerics, without quotes.
+	AsNumber bool `protobuf:"varint,133,opt,name=as_number,json=asNumber,proto3" json:"as_number,omitempty"`
+	// Only while a query is planned: the cell that made an inferred column text, and whether most other cells have another type.
+	WhyText       string `protobuf:"bytes,134,opt,name=why_text,json=whyText,proto3" json:"why_text,omitempty"`
+	MostlyTyped   bool   `protobuf:"varint,135,opt,name=mostly_typed,json=mostlyTyped,proto3" json:"mostly_typed,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1062,6 +1074,48 @@ func (x *Column) GetMetadata() string {
 func (x *Column) GetAsText() bool {
 	if x != nil {
 		return x.AsText
+	}
+	return false
+}
+
+func (x *Column) GetUnit() string {
+	if x != nil {
+		return x.Unit
+	}
+	return ""
+}
+
+func (x *Column) GetInKey() bool {
+	if x != nil {
+		return x.InKey
+	}
+	return false
+}
+
+func (x *Column) GetBinary() bool {
+	if x != nil {
+		return x.Binary
+	}
+	return false
+}
+
+func (x *Column) GetAsNumber() bool {
+	if x != nil {
+		return x.AsNumber
+	}
+	return false
+}
+
+func (x *Column) GetWhyText() string {
+	if x != nil {
+		return x.WhyText
+	}
+	return ""
+}
+
+func (x *Column) GetMostlyTyped() bool {
+	if x != nil {
+		return x.MostlyTyped
 	}
 	return false
 }
@@ -1698,8 +1752,10 @@ type Connector struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Name  string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Topics, tables or URLs.
-	Topics        []string          `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
-	Properties    map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	Topics     []string          `protobuf:"bytes,2,rep,name=topics,proto3" json:"topics,omitempty"`
+	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The defaults with which SQL reads and writes a topic or files. 0 stands for those of release 0.4.0.
+	Edition       uint32 `protobuf:"varint,130,opt,name=edition,proto3" json:"edition,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1755,6 +1811,13 @@ func (x *Connector) GetProperties() map[string]string {
 	return nil
 }
 
+func (x *Connector) GetEdition() uint32 {
+	if x != nil {
+		return x.Edition
+	}
+	return 0
+}
+
 // Source reads one or more relations. Without a connector it emits their `values` once.
 type Source struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1773,7 +1836,9 @@ type Source struct {
 	// If set, a table of PostgreSQL that is being read holds only its own readers.
 	Separate bool `protobuf:"varint,100,opt,name=separate,proto3" json:"separate,omitempty"`
 	// If set, the same applies to a relation that no longer fits the database. Otherwise that suspends the job.
-	Independent   bool `protobuf:"varint,101,opt,name=independent,proto3" json:"independent,omitempty"`
+	Independent bool `protobuf:"varint,101,opt,name=independent,proto3" json:"independent,omitempty"`
+	// For a topic, files or a program's stream. No state depends on it. Unset in plans of release 0.4.0.
+	Declaration   *TableDeclaration `protobuf:"bytes,130,opt,name=declaration,proto3" json:"declaration,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1876,6 +1941,13 @@ func (x *Source) GetIndependent() bool {
 		return x.Independent
 	}
 	return false
+}
+
+func (x *Source) GetDeclaration() *TableDeclaration {
+	if x != nil {
+		return x.Declaration
+	}
+	return nil
 }
 
 // Recomputation has the recomputed views of a job.
@@ -3838,7 +3910,9 @@ type Gate struct {
 	// Set if the database declares the results.
 	Declared bool `protobuf:"varint,102,opt,name=declared,proto3" json:"declared,omitempty"`
 	// The numbers of the builds that the previous plan had, and this one lacks.
-	Retired       []int64 `protobuf:"varint,103,rep,packed,name=retired,proto3" json:"retired,omitempty"`
+	Retired []int64 `protobuf:"varint,103,rep,packed,name=retired,proto3" json:"retired,omitempty"`
+	// Set if the key of a topic's record is the value of one column, and not an object.
+	PlainKey      bool `protobuf:"varint,130,opt,name=plain_key,json=plainKey,proto3" json:"plain_key,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3927,6 +4001,13 @@ func (x *Gate) GetRetired() []int64 {
 		return x.Retired
 	}
 	return nil
+}
+
+func (x *Gate) GetPlainKey() bool {
+	if x != nil {
+		return x.PlainKey
+	}
+	return false
 }
 
 type Result struct {
@@ -4271,6 +4352,70 @@ func (x *Premises) GetAssumptions() *Assumptions {
 	return nil
 }
 
+// TableDeclaration has what a source must know of its table besides the columns that the job uses.
+type TableDeclaration struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The other columns, without their types.
+	Unused []*Column `protobuf:"bytes,1,rep,name=unused,proto3" json:"unused,omitempty"`
+	// For files: all columns, in the notation of the property `columns`.
+	FormatColumns string `protobuf:"bytes,2,opt,name=format_columns,json=formatColumns,proto3" json:"format_columns,omitempty"`
+	// Says why inferred columns are text.
+	Notices       []string `protobuf:"bytes,3,rep,name=notices,proto3" json:"notices,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableDeclaration) Reset() {
+	*x = TableDeclaration{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableDeclaration) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableDeclaration) ProtoMessage() {}
+
+func (x *TableDeclaration) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableDeclaration.ProtoReflect.Descriptor instead.
+func (*TableDeclaration) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{46}
+}
+
+func (x *TableDeclaration) GetUnused() []*Column {
+	if x != nil {
+		return x.Unused
+	}
+	return nil
+}
+
+func (x *TableDeclaration) GetFormatColumns() string {
+	if x != nil {
+		return x.FormatColumns
+	}
+	return ""
+}
+
+func (x *TableDeclaration) GetNotices() []string {
+	if x != nil {
+		return x.Notices
+	}
+	return nil
+}
+
 var File_holdfast_plan_v1_plan_proto protoreflect.FileDescriptor
 
 const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
@@ -4312,7 +4457,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04node\"X\n" +
 	"\x04Call\x12\x1a\n" +
 	"\bfunction\x18\x01 \x01(\rR\bfunction\x124\n" +
-	"\targuments\x18\x02 \x03(\v2\x16.holdfast.plan.v1.ExprR\targuments\"\xca\x01\n" +
+	"\targuments\x18\x02 \x03(\v2\x16.holdfast.plan.v1.ExprR\targuments\"\xee\x02\n" +
 	"\x06Column\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12*\n" +
 	"\x04type\x18\x02 \x01(\v2\x16.holdfast.plan.v1.TypeR\x04type\x12\x19\n" +
@@ -4320,7 +4465,13 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x05field\x18\x04 \x03(\tR\x05field\x12\x1a\n" +
 	"\binferred\x18\x05 \x01(\bR\binferred\x12\x1a\n" +
 	"\bmetadata\x18- \x01(\tR\bmetadata\x12\x17\n" +
-	"\aas_text\x18< \x01(\bR\x06asText\"\xf4\x06\n" +
+	"\aas_text\x18< \x01(\bR\x06asText\x12\x13\n" +
+	"\x04unit\x18\x82\x01 \x01(\tR\x04unit\x12\x16\n" +
+	"\x06in_key\x18\x83\x01 \x01(\bR\x05inKey\x12\x17\n" +
+	"\x06binary\x18\x84\x01 \x01(\bR\x06binary\x12\x1c\n" +
+	"\tas_number\x18\x85\x01 \x01(\bR\basNumber\x12\x1a\n" +
+	"\bwhy_text\x18\x86\x01 \x01(\tR\awhyText\x12\"\n" +
+	"\fmostly_typed\x18\x87\x01 \x01(\bR\vmostlyTyped\"\xf4\x06\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12/\n" +
@@ -4364,16 +4515,17 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"ordinality\x12\x14\n" +
 	"\x05outer\x18\x03 \x01(\bR\x05outer\"5\n" +
 	"\x03Row\x12.\n" +
-	"\x06values\x18\x01 \x03(\v2\x16.holdfast.plan.v1.ExprR\x06values\"\xc3\x01\n" +
+	"\x06values\x18\x01 \x03(\v2\x16.holdfast.plan.v1.ExprR\x06values\"\xde\x01\n" +
 	"\tConnector\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06topics\x18\x02 \x03(\tR\x06topics\x12K\n" +
 	"\n" +
 	"properties\x18\x03 \x03(\v2+.holdfast.plan.v1.Connector.PropertiesEntryR\n" +
-	"properties\x1a=\n" +
+	"properties\x12\x19\n" +
+	"\aedition\x18\x82\x01 \x01(\rR\aedition\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc6\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8d\x05\n" +
 	"\x06Source\x129\n" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x128\n" +
@@ -4385,7 +4537,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\vassumptions\x18\x06 \x01(\v2\x1d.holdfast.plan.v1.AssumptionsR\vassumptions\x12E\n" +
 	"\rrecomputation\x18P \x01(\v2\x1f.holdfast.plan.v1.RecomputationR\rrecomputation\x12\x1a\n" +
 	"\bseparate\x18d \x01(\bR\bseparate\x12 \n" +
-	"\vindependent\x18e \x01(\bR\vindependent\x1a8\n" +
+	"\vindependent\x18e \x01(\bR\vindependent\x12E\n" +
+	"\vdeclaration\x18\x82\x01 \x01(\v2\".holdfast.plan.v1.TableDeclarationR\vdeclaration\x1a8\n" +
 	"\n" +
 	"ViewsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -4550,7 +4703,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06values\x182 \x03(\v2\x16.holdfast.plan.v1.ExprR\x06values\"s\n" +
 	"\x0fClockComparison\x12*\n" +
 	"\x04time\x18\x01 \x01(\v2\x16.holdfast.plan.v1.ExprR\x04time\x124\n" +
-	"\tthreshold\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\tthreshold\"\xb5\x02\n" +
+	"\tthreshold\x18\x02 \x01(\v2\x16.holdfast.plan.v1.ExprR\tthreshold\"\xd3\x02\n" +
 	"\x04Gate\x129\n" +
 	"\tconnector\x18\x01 \x01(\v2\x1b.holdfast.plan.v1.ConnectorR\tconnector\x126\n" +
 	"\bencoding\x18\x02 \x01(\x0e2\x1a.holdfast.plan.v1.EncodingR\bencoding\x122\n" +
@@ -4559,7 +4712,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06series\x18d \x01(\tR\x06series\x12 \n" +
 	"\vindependent\x18e \x01(\bR\vindependent\x12\x1a\n" +
 	"\bdeclared\x18f \x01(\bR\bdeclared\x12\x18\n" +
-	"\aretired\x18g \x03(\x03R\aretired\"\xa6\x02\n" +
+	"\aretired\x18g \x03(\x03R\aretired\x12\x1c\n" +
+	"\tplain_key\x18\x82\x01 \x01(\bR\bplainKey\"\xa6\x02\n" +
 	"\x06Result\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -4590,7 +4744,11 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\n" +
 	"ViewsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01*\x95\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x01\n" +
+	"\x10TableDeclaration\x120\n" +
+	"\x06unused\x18\x01 \x03(\v2\x18.holdfast.plan.v1.ColumnR\x06unused\x12%\n" +
+	"\x0eformat_columns\x18\x02 \x01(\tR\rformatColumns\x12\x18\n" +
+	"\anotices\x18\x03 \x03(\tR\anotices*\x95\x03\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\r\n" +
 	"\tKIND_BOOL\x10\x01\x12\r\n" +
@@ -4678,66 +4836,67 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 52)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
-	(Kind)(0),               // 0: holdfast.plan.v1.Kind
-	(Encoding)(0),           // 1: holdfast.plan.v1.Encoding
-	(UseKind)(0),            // 2: holdfast.plan.v1.UseKind
-	(Ranking)(0),            // 3: holdfast.plan.v1.Ranking
-	(TopLayout)(0),          // 4: holdfast.plan.v1.TopLayout
-	(WindowFunction)(0),     // 5: holdfast.plan.v1.WindowFunction
-	(*Plan)(nil),            // 6: holdfast.plan.v1.Plan
-	(*Session)(nil),         // 7: holdfast.plan.v1.Session
-	(*Collation)(nil),       // 8: holdfast.plan.v1.Collation
-	(*Type)(nil),            // 9: holdfast.plan.v1.Type
-	(*Expr)(nil),            // 10: holdfast.plan.v1.Expr
-	(*Call)(nil),            // 11: holdfast.plan.v1.Call
-	(*Column)(nil),          // 12: holdfast.plan.v1.Column
-	(*Operator)(nil),        // 13: holdfast.plan.v1.Operator
-	(*Input)(nil),           // 14: holdfast.plan.v1.Input
-	(*Step)(nil),            // 15: holdfast.plan.v1.Step
-	(*Expand)(nil),          // 16: holdfast.plan.v1.Expand
-	(*Row)(nil),             // 17: holdfast.plan.v1.Row
-	(*Connector)(nil),       // 18: holdfast.plan.v1.Connector
-	(*Source)(nil),          // 19: holdfast.plan.v1.Source
-	(*Recomputation)(nil),   // 20: holdfast.plan.v1.Recomputation
-	(*Query)(nil),           // 21: holdfast.plan.v1.Query
-	(*Assumptions)(nil),     // 22: holdfast.plan.v1.Assumptions
-	(*Definition)(nil),      // 23: holdfast.plan.v1.Definition
-	(*Use)(nil),             // 24: holdfast.plan.v1.Use
-	(*Relation)(nil),        // 25: holdfast.plan.v1.Relation
-	(*Table)(nil),           // 26: holdfast.plan.v1.Table
-	(*Join)(nil),            // 27: holdfast.plan.v1.Join
-	(*JoinSide)(nil),        // 28: holdfast.plan.v1.JoinSide
-	(*Lookup)(nil),          // 29: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),       // 30: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),   // 31: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),         // 32: holdfast.plan.v1.SortKey
-	(*Top)(nil),             // 33: holdfast.plan.v1.Top
-	(*Window)(nil),          // 34: holdfast.plan.v1.Window
-	(*WindowCall)(nil),      // 35: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),           // 36: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),      // 37: holdfast.plan.v1.FrameBound
-	(*Delegate)(nil),        // 38: holdfast.plan.v1.Delegate
-	(*DelegatedCall)(nil),   // 39: holdfast.plan.v1.DelegatedCall
-	(*EventTime)(nil),       // 40: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),          // 41: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),         // 42: holdfast.plan.v1.Horizon
-	(*Hop)(nil),             // 43: holdfast.plan.v1.Hop
-	(*Sessions)(nil),        // 44: holdfast.plan.v1.Sessions
-	(*Clock)(nil),           // 45: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil), // 46: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),            // 47: holdfast.plan.v1.Gate
-	(*Result)(nil),          // 48: holdfast.plan.v1.Result
-	(*Build)(nil),           // 49: holdfast.plan.v1.Build
-	(*Declaration)(nil),     // 50: holdfast.plan.v1.Declaration
-	(*Premises)(nil),        // 51: holdfast.plan.v1.Premises
-	nil,                     // 52: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                     // 53: holdfast.plan.v1.Source.ViewsEntry
-	nil,                     // 54: holdfast.plan.v1.Recomputation.SettingsEntry
-	nil,                     // 55: holdfast.plan.v1.Relation.GeneratedEntry
-	nil,                     // 56: holdfast.plan.v1.Delegate.SettingsEntry
-	nil,                     // 57: holdfast.plan.v1.Premises.ViewsEntry
+	(Kind)(0),                // 0: holdfast.plan.v1.Kind
+	(Encoding)(0),            // 1: holdfast.plan.v1.Encoding
+	(UseKind)(0),             // 2: holdfast.plan.v1.UseKind
+	(Ranking)(0),             // 3: holdfast.plan.v1.Ranking
+	(TopLayout)(0),           // 4: holdfast.plan.v1.TopLayout
+	(WindowFunction)(0),      // 5: holdfast.plan.v1.WindowFunction
+	(*Plan)(nil),             // 6: holdfast.plan.v1.Plan
+	(*Session)(nil),          // 7: holdfast.plan.v1.Session
+	(*Collation)(nil),        // 8: holdfast.plan.v1.Collation
+	(*Type)(nil),             // 9: holdfast.plan.v1.Type
+	(*Expr)(nil),             // 10: holdfast.plan.v1.Expr
+	(*Call)(nil),             // 11: holdfast.plan.v1.Call
+	(*Column)(nil),           // 12: holdfast.plan.v1.Column
+	(*Operator)(nil),         // 13: holdfast.plan.v1.Operator
+	(*Input)(nil),            // 14: holdfast.plan.v1.Input
+	(*Step)(nil),             // 15: holdfast.plan.v1.Step
+	(*Expand)(nil),           // 16: holdfast.plan.v1.Expand
+	(*Row)(nil),              // 17: holdfast.plan.v1.Row
+	(*Connector)(nil),        // 18: holdfast.plan.v1.Connector
+	(*Source)(nil),           // 19: holdfast.plan.v1.Source
+	(*Recomputation)(nil),    // 20: holdfast.plan.v1.Recomputation
+	(*Query)(nil),            // 21: holdfast.plan.v1.Query
+	(*Assumptions)(nil),      // 22: holdfast.plan.v1.Assumptions
+	(*Definition)(nil),       // 23: holdfast.plan.v1.Definition
+	(*Use)(nil),              // 24: holdfast.plan.v1.Use
+	(*Relation)(nil),         // 25: holdfast.plan.v1.Relation
+	(*Table)(nil),            // 26: holdfast.plan.v1.Table
+	(*Join)(nil),             // 27: holdfast.plan.v1.Join
+	(*JoinSide)(nil),         // 28: holdfast.plan.v1.JoinSide
+	(*Lookup)(nil),           // 29: holdfast.plan.v1.Lookup
+	(*Aggregate)(nil),        // 30: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),    // 31: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),          // 32: holdfast.plan.v1.SortKey
+	(*Top)(nil),              // 33: holdfast.plan.v1.Top
+	(*Window)(nil),           // 34: holdfast.plan.v1.Window
+	(*WindowCall)(nil),       // 35: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),            // 36: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),       // 37: holdfast.plan.v1.FrameBound
+	(*Delegate)(nil),         // 38: holdfast.plan.v1.Delegate
+	(*DelegatedCall)(nil),    // 39: holdfast.plan.v1.DelegatedCall
+	(*EventTime)(nil),        // 40: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),           // 41: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),          // 42: holdfast.plan.v1.Horizon
+	(*Hop)(nil),              // 43: holdfast.plan.v1.Hop
+	(*Sessions)(nil),         // 44: holdfast.plan.v1.Sessions
+	(*Clock)(nil),            // 45: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil),  // 46: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),             // 47: holdfast.plan.v1.Gate
+	(*Result)(nil),           // 48: holdfast.plan.v1.Result
+	(*Build)(nil),            // 49: holdfast.plan.v1.Build
+	(*Declaration)(nil),      // 50: holdfast.plan.v1.Declaration
+	(*Premises)(nil),         // 51: holdfast.plan.v1.Premises
+	(*TableDeclaration)(nil), // 52: holdfast.plan.v1.TableDeclaration
+	nil,                      // 53: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                      // 54: holdfast.plan.v1.Source.ViewsEntry
+	nil,                      // 55: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                      // 56: holdfast.plan.v1.Relation.GeneratedEntry
+	nil,                      // 57: holdfast.plan.v1.Delegate.SettingsEntry
+	nil,                      // 58: holdfast.plan.v1.Premises.ViewsEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	13,  // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -4773,91 +4932,93 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	16,  // 30: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
 	10,  // 31: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
 	10,  // 32: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	52,  // 33: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	53,  // 33: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
 	18,  // 34: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
 	1,   // 35: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
 	25,  // 36: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	53,  // 37: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	54,  // 37: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
 	40,  // 38: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
 	22,  // 39: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
 	20,  // 40: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	21,  // 41: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
-	25,  // 42: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
-	54,  // 43: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
-	50,  // 44: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
-	24,  // 45: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	23,  // 46: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
-	2,   // 47: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
-	2,   // 48: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,   // 49: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12,  // 50: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	17,  // 51: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	55,  // 52: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	51,  // 53: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
-	20,  // 54: holdfast.plan.v1.Relation.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	28,  // 55: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	28,  // 56: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10,  // 57: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10,  // 58: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	27,  // 59: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,   // 60: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	31,  // 61: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,   // 62: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,   // 63: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	32,  // 64: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,   // 65: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	32,  // 66: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	32,  // 67: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,   // 68: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,   // 69: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	32,  // 70: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	32,  // 71: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	35,  // 72: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,   // 73: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	31,  // 74: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10,  // 75: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,   // 76: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	36,  // 77: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	37,  // 78: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	37,  // 79: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10,  // 80: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10,  // 81: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	18,  // 82: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
-	56,  // 83: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
-	23,  // 84: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
-	39,  // 85: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
-	33,  // 86: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
-	50,  // 87: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
-	9,   // 88: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
-	9,   // 89: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
-	10,  // 90: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
-	10,  // 91: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
-	10,  // 92: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	42,  // 93: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10,  // 94: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10,  // 95: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10,  // 96: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	30,  // 97: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10,  // 98: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	46,  // 99: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10,  // 100: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
-	10,  // 101: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10,  // 102: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	18,  // 103: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,   // 104: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	48,  // 105: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12,  // 106: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	32,  // 107: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	49,  // 108: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
-	7,   // 109: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
-	50,  // 110: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
-	57,  // 111: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
-	22,  // 112: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	113, // [113:113] is the sub-list for method output_type
-	113, // [113:113] is the sub-list for method input_type
-	113, // [113:113] is the sub-list for extension type_name
-	113, // [113:113] is the sub-list for extension extendee
-	0,   // [0:113] is the sub-list for field type_name
+	52,  // 41: holdfast.plan.v1.Source.declaration:type_name -> holdfast.plan.v1.TableDeclaration
+	21,  // 42: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
+	25,  // 43: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
+	55,  // 44: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	50,  // 45: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
+	24,  // 46: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	23,  // 47: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
+	2,   // 48: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
+	2,   // 49: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,   // 50: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12,  // 51: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	17,  // 52: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	56,  // 53: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	51,  // 54: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
+	20,  // 55: holdfast.plan.v1.Relation.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	28,  // 56: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	28,  // 57: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10,  // 58: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 59: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	27,  // 60: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	9,   // 61: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	31,  // 62: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,   // 63: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,   // 64: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	32,  // 65: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,   // 66: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	32,  // 67: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	32,  // 68: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,   // 69: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,   // 70: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	32,  // 71: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	32,  // 72: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	35,  // 73: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,   // 74: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	31,  // 75: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10,  // 76: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,   // 77: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	36,  // 78: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	37,  // 79: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	37,  // 80: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10,  // 81: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10,  // 82: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	18,  // 83: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
+	57,  // 84: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
+	23,  // 85: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
+	39,  // 86: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
+	33,  // 87: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
+	50,  // 88: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
+	9,   // 89: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
+	9,   // 90: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
+	10,  // 91: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
+	10,  // 92: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 93: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	42,  // 94: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10,  // 95: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10,  // 96: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 97: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	30,  // 98: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10,  // 99: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	46,  // 100: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10,  // 101: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
+	10,  // 102: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 103: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	18,  // 104: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 105: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	48,  // 106: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12,  // 107: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	32,  // 108: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	49,  // 109: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
+	7,   // 110: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
+	50,  // 111: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
+	58,  // 112: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
+	22,  // 113: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	12,  // 114: holdfast.plan.v1.TableDeclaration.unused:type_name -> holdfast.plan.v1.Column
+	115, // [115:115] is the sub-list for method output_type
+	115, // [115:115] is the sub-list for method input_type
+	115, // [115:115] is the sub-list for extension type_name
+	115, // [115:115] is the sub-list for extension extendee
+	0,   // [0:115] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -4899,7 +5060,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   52,
+			NumMessages:   53,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
