@@ -84,6 +84,15 @@ func (l deadLetters) put(rt *slot.Runtime, failed *slot.RecordError, owner, job,
 	return out.Put(letter)
 }
 
+// PutDeadLetter writes a dead letter for a task that has no chain of this package. With `asRow`, the letter is a row for files or a table.
+// `fanOut` names an operator that may have passed a part of the record on, or is empty.
+func PutDeadLetter(rt *slot.Runtime, out RecordOutput, asRow bool, failed *slot.RecordError, job, fanOut string) error {
+	if asRow {
+		out = rowLetters{out}
+	}
+	return deadLetters{{}: out}.put(rt, failed, "", job, fanOut)
+}
+
 // fanOutBefore returns the uid of an operator before n that may emit several values for one record, or "".
 func fanOutBefore(n *Node, seen map[*Node]bool) string {
 	for _, in := range n.Inputs {

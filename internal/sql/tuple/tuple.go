@@ -22,6 +22,8 @@ const (
 	Delete
 	// Clear removes all rows.
 	Clear
+	// Reshape drops the columns that Old names from the table of a view, and adds those that the table lacks. All rows stay.
+	Reshape
 )
 
 // These records say where the earlier records have left the input. Each holds until the next record of any kind.

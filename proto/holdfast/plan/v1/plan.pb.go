@@ -2739,7 +2739,10 @@ type AggregateCall struct {
 	Type         *Type   `protobuf:"bytes,4,opt,name=type,proto3" json:"type,omitempty"`
 	Distinct     bool    `protobuf:"varint,5,opt,name=distinct,proto3" json:"distinct,omitempty"`
 	// The argument of string_agg and its kin is an encoded row, to whose columns this order refers. With `distinct`, ties count once.
-	Order         []*SortKey `protobuf:"bytes,40,rep,name=order,proto3" json:"order,omitempty"`
+	Order []*SortKey `protobuf:"bytes,40,rep,name=order,proto3" json:"order,omitempty"`
+	// Set if an amendment has added the call, which is then null in the groups that already existed. Without this flag, an amendment can add
+	// only count(*), because each group knows the number of its rows.
+	Added         bool `protobuf:"varint,140,opt,name=added,proto3" json:"added,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2814,6 +2817,13 @@ func (x *AggregateCall) GetOrder() []*SortKey {
 		return x.Order
 	}
 	return nil
+}
+
+func (x *AggregateCall) GetAdded() bool {
+	if x != nil {
+		return x.Added
+	}
+	return false
 }
 
 type SortKey struct {
@@ -4029,7 +4039,9 @@ type Result struct {
 	// The order of the rows within one release, for a result without a key.
 	Order []*SortKey `protobuf:"bytes,8,rep,name=order,proto3" json:"order,omitempty"`
 	// Set if the gate has a series.
-	Build         *Build `protobuf:"bytes,100,opt,name=build,proto3" json:"build,omitempty"`
+	Build *Build `protobuf:"bytes,100,opt,name=build,proto3" json:"build,omitempty"`
+	// The columns that the result had before each amendment that changed them, oldest first.
+	Former        []*FormerColumns `protobuf:"bytes,140,rep,name=former,proto3" json:"former,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4127,6 +4139,68 @@ func (x *Result) GetBuild() *Build {
 	return nil
 }
 
+func (x *Result) GetFormer() []*FormerColumns {
+	if x != nil {
+		return x.Former
+	}
+	return nil
+}
+
+// FormerColumns describes the rows that a gate may have stored under an earlier plan.
+type FormerColumns struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of each column, or "" for one that has been dropped since.
+	Names []string `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"`
+	// The columns that the next amendment dropped.
+	Dropped       []string `protobuf:"bytes,2,rep,name=dropped,proto3" json:"dropped,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerColumns) Reset() {
+	*x = FormerColumns{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerColumns) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerColumns) ProtoMessage() {}
+
+func (x *FormerColumns) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerColumns.ProtoReflect.Descriptor instead.
+func (*FormerColumns) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{43}
+}
+
+func (x *FormerColumns) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *FormerColumns) GetDropped() []string {
+	if x != nil {
+		return x.Dropped
+	}
+	return nil
+}
+
 // Build is one computation of a view, from its first row on.
 type Build struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4151,7 +4225,7 @@ type Build struct {
 
 func (x *Build) Reset() {
 	*x = Build{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4163,7 +4237,7 @@ func (x *Build) String() string {
 func (*Build) ProtoMessage() {}
 
 func (x *Build) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4176,7 +4250,7 @@ func (x *Build) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Build.ProtoReflect.Descriptor instead.
 func (*Build) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Build) GetId() string {
@@ -4249,7 +4323,7 @@ type Declaration struct {
 
 func (x *Declaration) Reset() {
 	*x = Declaration{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4261,7 +4335,7 @@ func (x *Declaration) String() string {
 func (*Declaration) ProtoMessage() {}
 
 func (x *Declaration) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4274,7 +4348,7 @@ func (x *Declaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
 func (*Declaration) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Declaration) GetId() string {
@@ -4310,7 +4384,7 @@ type Premises struct {
 
 func (x *Premises) Reset() {
 	*x = Premises{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4322,7 +4396,7 @@ func (x *Premises) String() string {
 func (*Premises) ProtoMessage() {}
 
 func (x *Premises) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4335,7 +4409,7 @@ func (x *Premises) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Premises.ProtoReflect.Descriptor instead.
 func (*Premises) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Premises) GetViews() map[string]string {
@@ -4367,7 +4441,7 @@ type TableDeclaration struct {
 
 func (x *TableDeclaration) Reset() {
 	*x = TableDeclaration{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4379,7 +4453,7 @@ func (x *TableDeclaration) String() string {
 func (*TableDeclaration) ProtoMessage() {}
 
 func (x *TableDeclaration) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4392,7 +4466,7 @@ func (x *TableDeclaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableDeclaration.ProtoReflect.Descriptor instead.
 func (*TableDeclaration) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *TableDeclaration) GetUnused() []*Column {
@@ -4604,14 +4678,15 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04join\x18\x01 \x01(\v2\x16.holdfast.plan.v1.JoinR\x04join\"n\n" +
 	"\tAggregate\x12*\n" +
 	"\x04keys\x18\x01 \x03(\v2\x16.holdfast.plan.v1.TypeR\x04keys\x125\n" +
-	"\x05calls\x18\x02 \x03(\v2\x1f.holdfast.plan.v1.AggregateCallR\x05calls\"\x89\x02\n" +
+	"\x05calls\x18\x02 \x03(\v2\x1f.holdfast.plan.v1.AggregateCallR\x05calls\"\xa0\x02\n" +
 	"\rAggregateCall\x12\x1a\n" +
 	"\bfunction\x18\x01 \x01(\rR\bfunction\x12\x1b\n" +
 	"\x06column\x18\x02 \x01(\rH\x00R\x06column\x88\x01\x01\x12;\n" +
 	"\rargument_type\x18\x03 \x01(\v2\x16.holdfast.plan.v1.TypeR\fargumentType\x12*\n" +
 	"\x04type\x18\x04 \x01(\v2\x16.holdfast.plan.v1.TypeR\x04type\x12\x1a\n" +
 	"\bdistinct\x18\x05 \x01(\bR\bdistinct\x12/\n" +
-	"\x05order\x18( \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05orderB\t\n" +
+	"\x05order\x18( \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order\x12\x15\n" +
+	"\x05added\x18\x8c\x01 \x01(\bR\x05addedB\t\n" +
 	"\a_column\"\x8e\x01\n" +
 	"\aSortKey\x12\x16\n" +
 	"\x06column\x18\x01 \x01(\rR\x06column\x12*\n" +
@@ -4713,7 +4788,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\vindependent\x18e \x01(\bR\vindependent\x12\x1a\n" +
 	"\bdeclared\x18f \x01(\bR\bdeclared\x12\x18\n" +
 	"\aretired\x18g \x03(\x03R\aretired\x12\x1c\n" +
-	"\tplain_key\x18\x82\x01 \x01(\bR\bplainKey\"\xa6\x02\n" +
+	"\tplain_key\x18\x82\x01 \x01(\bR\bplainKey\"\xe0\x02\n" +
 	"\x06Result\x12\x16\n" +
 	"\x06schema\x18\x01 \x01(\tR\x06schema\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x122\n" +
@@ -4723,7 +4798,11 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\tsurrogate\x18\x06 \x01(\bR\tsurrogate\x12\x14\n" +
 	"\x05owned\x18\a \x01(\bR\x05owned\x12/\n" +
 	"\x05order\x18\b \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x05order\x12-\n" +
-	"\x05build\x18d \x01(\v2\x17.holdfast.plan.v1.BuildR\x05build\"\x98\x02\n" +
+	"\x05build\x18d \x01(\v2\x17.holdfast.plan.v1.BuildR\x05build\x128\n" +
+	"\x06former\x18\x8c\x01 \x03(\v2\x1f.holdfast.plan.v1.FormerColumnsR\x06former\"?\n" +
+	"\rFormerColumns\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\x12\x18\n" +
+	"\adropped\x18\x02 \x03(\tR\adropped\"\x98\x02\n" +
 	"\x05Build\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\x03R\x06number\x12\x1c\n" +
@@ -4836,7 +4915,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 53)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),                // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),            // 1: holdfast.plan.v1.Encoding
@@ -4887,16 +4966,17 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*ClockComparison)(nil),  // 46: holdfast.plan.v1.ClockComparison
 	(*Gate)(nil),             // 47: holdfast.plan.v1.Gate
 	(*Result)(nil),           // 48: holdfast.plan.v1.Result
-	(*Build)(nil),            // 49: holdfast.plan.v1.Build
-	(*Declaration)(nil),      // 50: holdfast.plan.v1.Declaration
-	(*Premises)(nil),         // 51: holdfast.plan.v1.Premises
-	(*TableDeclaration)(nil), // 52: holdfast.plan.v1.TableDeclaration
-	nil,                      // 53: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                      // 54: holdfast.plan.v1.Source.ViewsEntry
-	nil,                      // 55: holdfast.plan.v1.Recomputation.SettingsEntry
-	nil,                      // 56: holdfast.plan.v1.Relation.GeneratedEntry
-	nil,                      // 57: holdfast.plan.v1.Delegate.SettingsEntry
-	nil,                      // 58: holdfast.plan.v1.Premises.ViewsEntry
+	(*FormerColumns)(nil),    // 49: holdfast.plan.v1.FormerColumns
+	(*Build)(nil),            // 50: holdfast.plan.v1.Build
+	(*Declaration)(nil),      // 51: holdfast.plan.v1.Declaration
+	(*Premises)(nil),         // 52: holdfast.plan.v1.Premises
+	(*TableDeclaration)(nil), // 53: holdfast.plan.v1.TableDeclaration
+	nil,                      // 54: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                      // 55: holdfast.plan.v1.Source.ViewsEntry
+	nil,                      // 56: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                      // 57: holdfast.plan.v1.Relation.GeneratedEntry
+	nil,                      // 58: holdfast.plan.v1.Delegate.SettingsEntry
+	nil,                      // 59: holdfast.plan.v1.Premises.ViewsEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	13,  // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -4932,19 +5012,19 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	16,  // 30: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
 	10,  // 31: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
 	10,  // 32: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	53,  // 33: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	54,  // 33: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
 	18,  // 34: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
 	1,   // 35: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
 	25,  // 36: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	54,  // 37: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	55,  // 37: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
 	40,  // 38: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
 	22,  // 39: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
 	20,  // 40: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	52,  // 41: holdfast.plan.v1.Source.declaration:type_name -> holdfast.plan.v1.TableDeclaration
+	53,  // 41: holdfast.plan.v1.Source.declaration:type_name -> holdfast.plan.v1.TableDeclaration
 	21,  // 42: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
 	25,  // 43: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
-	55,  // 44: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
-	50,  // 45: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
+	56,  // 44: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	51,  // 45: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
 	24,  // 46: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
 	23,  // 47: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
 	2,   // 48: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
@@ -4952,8 +5032,8 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	9,   // 50: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
 	12,  // 51: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
 	17,  // 52: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	56,  // 53: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	51,  // 54: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
+	57,  // 53: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	52,  // 54: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
 	20,  // 55: holdfast.plan.v1.Relation.recomputation:type_name -> holdfast.plan.v1.Recomputation
 	28,  // 56: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
 	28,  // 57: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
@@ -4983,11 +5063,11 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	10,  // 81: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
 	10,  // 82: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
 	18,  // 83: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
-	57,  // 84: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
+	58,  // 84: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
 	23,  // 85: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
 	39,  // 86: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
 	33,  // 87: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
-	50,  // 88: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
+	51,  // 88: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
 	9,   // 89: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
 	9,   // 90: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
 	10,  // 91: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
@@ -5008,17 +5088,18 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	48,  // 106: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
 	12,  // 107: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
 	32,  // 108: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	49,  // 109: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
-	7,   // 110: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
-	50,  // 111: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
-	58,  // 112: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
-	22,  // 113: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	12,  // 114: holdfast.plan.v1.TableDeclaration.unused:type_name -> holdfast.plan.v1.Column
-	115, // [115:115] is the sub-list for method output_type
-	115, // [115:115] is the sub-list for method input_type
-	115, // [115:115] is the sub-list for extension type_name
-	115, // [115:115] is the sub-list for extension extendee
-	0,   // [0:115] is the sub-list for field type_name
+	50,  // 109: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
+	49,  // 110: holdfast.plan.v1.Result.former:type_name -> holdfast.plan.v1.FormerColumns
+	7,   // 111: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
+	51,  // 112: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
+	59,  // 113: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
+	22,  // 114: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	12,  // 115: holdfast.plan.v1.TableDeclaration.unused:type_name -> holdfast.plan.v1.Column
+	116, // [116:116] is the sub-list for method output_type
+	116, // [116:116] is the sub-list for method input_type
+	116, // [116:116] is the sub-list for extension type_name
+	116, // [116:116] is the sub-list for extension extendee
+	0,   // [0:116] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -5060,7 +5141,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   53,
+			NumMessages:   54,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
