@@ -1148,6 +1148,7 @@ type Operator struct {
 	//	*Operator_Clock
 	//	*Operator_Window
 	//	*Operator_Delegate
+	//	*Operator_AsOf
 	Kind isOperator_Kind `protobuf_oneof:"kind"`
 	// The id of the build to which the operator belongs. Empty if it is shared, or part of a job's first plan.
 	Build string `protobuf:"bytes,100,opt,name=build,proto3" json:"build,omitempty"`
@@ -1342,6 +1343,15 @@ func (x *Operator) GetDelegate() *Delegate {
 	return nil
 }
 
+func (x *Operator) GetAsOf() *AsOf {
+	if x != nil {
+		if x, ok := x.Kind.(*Operator_AsOf); ok {
+			return x.AsOf
+		}
+	}
+	return nil
+}
+
 func (x *Operator) GetBuild() string {
 	if x != nil {
 		return x.Build
@@ -1404,6 +1414,10 @@ type Operator_Delegate struct {
 	Delegate *Delegate `protobuf:"bytes,70,opt,name=delegate,proto3,oneof"`
 }
 
+type Operator_AsOf struct {
+	AsOf *AsOf `protobuf:"bytes,120,opt,name=as_of,json=asOf,proto3,oneof"`
+}
+
 func (*Operator_Source) isOperator_Kind() {}
 
 func (*Operator_Table) isOperator_Kind() {}
@@ -1425,6 +1439,8 @@ func (*Operator_Clock) isOperator_Kind() {}
 func (*Operator_Window) isOperator_Kind() {}
 
 func (*Operator_Delegate) isOperator_Kind() {}
+
+func (*Operator_AsOf) isOperator_Kind() {}
 
 // Input is an edge, with the stateless steps that its sender runs.
 type Input struct {
@@ -2675,6 +2691,71 @@ func (x *Lookup) GetJoin() *Join {
 	return nil
 }
 
+// AsOf joins each left row with the latest right row of its key that is no later than the left row, or else with nulls. Both inputs
+// begin with the keys and a time, which is a date, a timestamp or an integer. One horizon serves both. Without keys it must be single.
+type AsOf struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// It has no condition, and its left side is outer.
+	Join *Join `protobuf:"bytes,1,opt,name=join,proto3" json:"join,omitempty"`
+	// If set, the right row must be earlier than the left row.
+	Strict bool `protobuf:"varint,2,opt,name=strict,proto3" json:"strict,omitempty"`
+	// Among right rows with the same time, the first in this order counts.
+	Ties          []*SortKey `protobuf:"bytes,3,rep,name=ties,proto3" json:"ties,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *AsOf) Reset() {
+	*x = AsOf{}
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *AsOf) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*AsOf) ProtoMessage() {}
+
+func (x *AsOf) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use AsOf.ProtoReflect.Descriptor instead.
+func (*AsOf) Descriptor() ([]byte, []int) {
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
+}
+
+func (x *AsOf) GetJoin() *Join {
+	if x != nil {
+		return x.Join
+	}
+	return nil
+}
+
+func (x *AsOf) GetStrict() bool {
+	if x != nil {
+		return x.Strict
+	}
+	return false
+}
+
+func (x *AsOf) GetTies() []*SortKey {
+	if x != nil {
+		return x.Ties
+	}
+	return nil
+}
+
 // Aggregate emits the keys of each group, and then the result of each call. Without keys it must be single, and always has one row.
 type Aggregate struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -2687,7 +2768,7 @@ type Aggregate struct {
 
 func (x *Aggregate) Reset() {
 	*x = Aggregate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2699,7 +2780,7 @@ func (x *Aggregate) String() string {
 func (*Aggregate) ProtoMessage() {}
 
 func (x *Aggregate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[24]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2712,7 +2793,7 @@ func (x *Aggregate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Aggregate.ProtoReflect.Descriptor instead.
 func (*Aggregate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Aggregate) GetKeys() []*Type {
@@ -2749,7 +2830,7 @@ type AggregateCall struct {
 
 func (x *AggregateCall) Reset() {
 	*x = AggregateCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +2842,7 @@ func (x *AggregateCall) String() string {
 func (*AggregateCall) ProtoMessage() {}
 
 func (x *AggregateCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[25]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +2855,7 @@ func (x *AggregateCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AggregateCall.ProtoReflect.Descriptor instead.
 func (*AggregateCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *AggregateCall) GetFunction() uint32 {
@@ -2838,7 +2919,7 @@ type SortKey struct {
 
 func (x *SortKey) Reset() {
 	*x = SortKey{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2850,7 +2931,7 @@ func (x *SortKey) String() string {
 func (*SortKey) ProtoMessage() {}
 
 func (x *SortKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[26]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2863,7 +2944,7 @@ func (x *SortKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SortKey.ProtoReflect.Descriptor instead.
 func (*SortKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *SortKey) GetColumn() uint32 {
@@ -2915,7 +2996,7 @@ type Top struct {
 
 func (x *Top) Reset() {
 	*x = Top{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2927,7 +3008,7 @@ func (x *Top) String() string {
 func (*Top) ProtoMessage() {}
 
 func (x *Top) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[27]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2940,7 +3021,7 @@ func (x *Top) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Top.ProtoReflect.Descriptor instead.
 func (*Top) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Top) GetPartition() []*SortKey {
@@ -3014,7 +3095,7 @@ type Window struct {
 
 func (x *Window) Reset() {
 	*x = Window{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3026,7 +3107,7 @@ func (x *Window) String() string {
 func (*Window) ProtoMessage() {}
 
 func (x *Window) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[28]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3039,7 +3120,7 @@ func (x *Window) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Window.ProtoReflect.Descriptor instead.
 func (*Window) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Window) GetPartition() []*SortKey {
@@ -3086,7 +3167,7 @@ type WindowCall struct {
 
 func (x *WindowCall) Reset() {
 	*x = WindowCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3098,7 +3179,7 @@ func (x *WindowCall) String() string {
 func (*WindowCall) ProtoMessage() {}
 
 func (x *WindowCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[29]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3111,7 +3192,7 @@ func (x *WindowCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WindowCall.ProtoReflect.Descriptor instead.
 func (*WindowCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *WindowCall) GetFunction() WindowFunction {
@@ -3166,7 +3247,7 @@ type Frame struct {
 
 func (x *Frame) Reset() {
 	*x = Frame{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3178,7 +3259,7 @@ func (x *Frame) String() string {
 func (*Frame) ProtoMessage() {}
 
 func (x *Frame) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[30]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3191,7 +3272,7 @@ func (x *Frame) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Frame.ProtoReflect.Descriptor instead.
 func (*Frame) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Frame) GetRows() bool {
@@ -3244,7 +3325,7 @@ type FrameBound struct {
 
 func (x *FrameBound) Reset() {
 	*x = FrameBound{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3256,7 +3337,7 @@ func (x *FrameBound) String() string {
 func (*FrameBound) ProtoMessage() {}
 
 func (x *FrameBound) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[31]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3269,7 +3350,7 @@ func (x *FrameBound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FrameBound.ProtoReflect.Descriptor instead.
 func (*FrameBound) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *FrameBound) GetDistance() int64 {
@@ -3314,7 +3395,7 @@ type Delegate struct {
 
 func (x *Delegate) Reset() {
 	*x = Delegate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3326,7 +3407,7 @@ func (x *Delegate) String() string {
 func (*Delegate) ProtoMessage() {}
 
 func (x *Delegate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[32]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3339,7 +3420,7 @@ func (x *Delegate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Delegate.ProtoReflect.Descriptor instead.
 func (*Delegate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Delegate) GetDatabase() *Connector {
@@ -3403,7 +3484,7 @@ type DelegatedCall struct {
 
 func (x *DelegatedCall) Reset() {
 	*x = DelegatedCall{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3415,7 +3496,7 @@ func (x *DelegatedCall) String() string {
 func (*DelegatedCall) ProtoMessage() {}
 
 func (x *DelegatedCall) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[33]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3428,7 +3509,7 @@ func (x *DelegatedCall) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DelegatedCall.ProtoReflect.Descriptor instead.
 func (*DelegatedCall) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *DelegatedCall) GetSql() string {
@@ -3485,7 +3566,7 @@ type EventTime struct {
 
 func (x *EventTime) Reset() {
 	*x = EventTime{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3497,7 +3578,7 @@ func (x *EventTime) String() string {
 func (*EventTime) ProtoMessage() {}
 
 func (x *EventTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[34]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3510,7 +3591,7 @@ func (x *EventTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EventTime.ProtoReflect.Descriptor instead.
 func (*EventTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *EventTime) GetTime() *Expr {
@@ -3540,7 +3621,7 @@ type Expiry struct {
 
 func (x *Expiry) Reset() {
 	*x = Expiry{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3552,7 +3633,7 @@ func (x *Expiry) String() string {
 func (*Expiry) ProtoMessage() {}
 
 func (x *Expiry) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[35]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3565,7 +3646,7 @@ func (x *Expiry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Expiry.ProtoReflect.Descriptor instead.
 func (*Expiry) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Expiry) GetHorizons() []*Horizon {
@@ -3600,7 +3681,7 @@ type Horizon struct {
 
 func (x *Horizon) Reset() {
 	*x = Horizon{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3612,7 +3693,7 @@ func (x *Horizon) String() string {
 func (*Horizon) ProtoMessage() {}
 
 func (x *Horizon) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[36]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3625,7 +3706,7 @@ func (x *Horizon) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Horizon.ProtoReflect.Descriptor instead.
 func (*Horizon) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Horizon) GetFloor() *Expr {
@@ -3681,7 +3762,7 @@ type Hop struct {
 
 func (x *Hop) Reset() {
 	*x = Hop{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3693,7 +3774,7 @@ func (x *Hop) String() string {
 func (*Hop) ProtoMessage() {}
 
 func (x *Hop) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[37]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3706,7 +3787,7 @@ func (x *Hop) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hop.ProtoReflect.Descriptor instead.
 func (*Hop) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Hop) GetSlide() int64 {
@@ -3737,7 +3818,7 @@ type Sessions struct {
 
 func (x *Sessions) Reset() {
 	*x = Sessions{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3749,7 +3830,7 @@ func (x *Sessions) String() string {
 func (*Sessions) ProtoMessage() {}
 
 func (x *Sessions) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[38]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3762,7 +3843,7 @@ func (x *Sessions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sessions.ProtoReflect.Descriptor instead.
 func (*Sessions) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Sessions) GetAggregate() *Aggregate {
@@ -3800,7 +3881,7 @@ type Clock struct {
 
 func (x *Clock) Reset() {
 	*x = Clock{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3812,7 +3893,7 @@ func (x *Clock) String() string {
 func (*Clock) ProtoMessage() {}
 
 func (x *Clock) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[39]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3825,7 +3906,7 @@ func (x *Clock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Clock.ProtoReflect.Descriptor instead.
 func (*Clock) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Clock) GetCondition() *Expr {
@@ -3862,7 +3943,7 @@ type ClockComparison struct {
 
 func (x *ClockComparison) Reset() {
 	*x = ClockComparison{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[40]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3874,7 +3955,7 @@ func (x *ClockComparison) String() string {
 func (*ClockComparison) ProtoMessage() {}
 
 func (x *ClockComparison) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[40]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3887,7 +3968,7 @@ func (x *ClockComparison) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClockComparison.ProtoReflect.Descriptor instead.
 func (*ClockComparison) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *ClockComparison) GetTime() *Expr {
@@ -3929,7 +4010,7 @@ type Gate struct {
 
 func (x *Gate) Reset() {
 	*x = Gate{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[41]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3941,7 +4022,7 @@ func (x *Gate) String() string {
 func (*Gate) ProtoMessage() {}
 
 func (x *Gate) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[41]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3954,7 +4035,7 @@ func (x *Gate) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Gate.ProtoReflect.Descriptor instead.
 func (*Gate) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Gate) GetConnector() *Connector {
@@ -4048,7 +4129,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[42]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4060,7 +4141,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[42]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4073,7 +4154,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Result) GetSchema() string {
@@ -4159,7 +4240,7 @@ type FormerColumns struct {
 
 func (x *FormerColumns) Reset() {
 	*x = FormerColumns{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4171,7 +4252,7 @@ func (x *FormerColumns) String() string {
 func (*FormerColumns) ProtoMessage() {}
 
 func (x *FormerColumns) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[43]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4184,7 +4265,7 @@ func (x *FormerColumns) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FormerColumns.ProtoReflect.Descriptor instead.
 func (*FormerColumns) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *FormerColumns) GetNames() []string {
@@ -4225,7 +4306,7 @@ type Build struct {
 
 func (x *Build) Reset() {
 	*x = Build{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4237,7 +4318,7 @@ func (x *Build) String() string {
 func (*Build) ProtoMessage() {}
 
 func (x *Build) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[44]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4250,7 +4331,7 @@ func (x *Build) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Build.ProtoReflect.Descriptor instead.
 func (*Build) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Build) GetId() string {
@@ -4323,7 +4404,7 @@ type Declaration struct {
 
 func (x *Declaration) Reset() {
 	*x = Declaration{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4416,7 @@ func (x *Declaration) String() string {
 func (*Declaration) ProtoMessage() {}
 
 func (x *Declaration) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[45]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4429,7 @@ func (x *Declaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Declaration.ProtoReflect.Descriptor instead.
 func (*Declaration) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Declaration) GetId() string {
@@ -4384,7 +4465,7 @@ type Premises struct {
 
 func (x *Premises) Reset() {
 	*x = Premises{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4396,7 +4477,7 @@ func (x *Premises) String() string {
 func (*Premises) ProtoMessage() {}
 
 func (x *Premises) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[46]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4409,7 +4490,7 @@ func (x *Premises) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Premises.ProtoReflect.Descriptor instead.
 func (*Premises) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *Premises) GetViews() map[string]string {
@@ -4441,7 +4522,7 @@ type TableDeclaration struct {
 
 func (x *TableDeclaration) Reset() {
 	*x = TableDeclaration{}
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[47]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4453,7 +4534,7 @@ func (x *TableDeclaration) String() string {
 func (*TableDeclaration) ProtoMessage() {}
 
 func (x *TableDeclaration) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[47]
+	mi := &file_holdfast_plan_v1_plan_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4466,7 +4547,7 @@ func (x *TableDeclaration) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TableDeclaration.ProtoReflect.Descriptor instead.
 func (*TableDeclaration) Descriptor() ([]byte, []int) {
-	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *TableDeclaration) GetUnused() []*Column {
@@ -4545,7 +4626,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06binary\x18\x84\x01 \x01(\bR\x06binary\x12\x1c\n" +
 	"\tas_number\x18\x85\x01 \x01(\bR\basNumber\x12\x1a\n" +
 	"\bwhy_text\x18\x86\x01 \x01(\tR\awhyText\x12\"\n" +
-	"\fmostly_typed\x18\x87\x01 \x01(\bR\vmostlyTyped\"\xf4\x06\n" +
+	"\fmostly_typed\x18\x87\x01 \x01(\bR\vmostlyTyped\"\xa3\a\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12/\n" +
@@ -4565,7 +4646,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\bsessions\x18\x1a \x01(\v2\x1a.holdfast.plan.v1.SessionsH\x00R\bsessions\x12/\n" +
 	"\x05clock\x18\x1b \x01(\v2\x17.holdfast.plan.v1.ClockH\x00R\x05clock\x122\n" +
 	"\x06window\x18( \x01(\v2\x18.holdfast.plan.v1.WindowH\x00R\x06window\x128\n" +
-	"\bdelegate\x18F \x01(\v2\x1a.holdfast.plan.v1.DelegateH\x00R\bdelegate\x12\x14\n" +
+	"\bdelegate\x18F \x01(\v2\x1a.holdfast.plan.v1.DelegateH\x00R\bdelegate\x12-\n" +
+	"\x05as_of\x18x \x01(\v2\x16.holdfast.plan.v1.AsOfH\x00R\x04asOf\x12\x14\n" +
 	"\x05build\x18d \x01(\tR\x05build\x123\n" +
 	"\asession\x18e \x01(\v2\x19.holdfast.plan.v1.SessionR\asessionB\x06\n" +
 	"\x04kind\"\x99\x01\n" +
@@ -4675,7 +4757,11 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x04keys\x18\x02 \x03(\v2\x16.holdfast.plan.v1.ExprR\x04keys\x12\x14\n" +
 	"\x05outer\x18\x03 \x01(\bR\x05outer\"4\n" +
 	"\x06Lookup\x12*\n" +
-	"\x04join\x18\x01 \x01(\v2\x16.holdfast.plan.v1.JoinR\x04join\"n\n" +
+	"\x04join\x18\x01 \x01(\v2\x16.holdfast.plan.v1.JoinR\x04join\"y\n" +
+	"\x04AsOf\x12*\n" +
+	"\x04join\x18\x01 \x01(\v2\x16.holdfast.plan.v1.JoinR\x04join\x12\x16\n" +
+	"\x06strict\x18\x02 \x01(\bR\x06strict\x12-\n" +
+	"\x04ties\x18\x03 \x03(\v2\x19.holdfast.plan.v1.SortKeyR\x04ties\"n\n" +
 	"\tAggregate\x12*\n" +
 	"\x04keys\x18\x01 \x03(\v2\x16.holdfast.plan.v1.TypeR\x04keys\x125\n" +
 	"\x05calls\x18\x02 \x03(\v2\x1f.holdfast.plan.v1.AggregateCallR\x05calls\"\xa0\x02\n" +
@@ -4915,7 +5001,7 @@ func file_holdfast_plan_v1_plan_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_plan_v1_plan_proto_enumTypes = make([]protoimpl.EnumInfo, 6)
-var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 54)
+var file_holdfast_plan_v1_plan_proto_msgTypes = make([]protoimpl.MessageInfo, 55)
 var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(Kind)(0),                // 0: holdfast.plan.v1.Kind
 	(Encoding)(0),            // 1: holdfast.plan.v1.Encoding
@@ -4947,36 +5033,37 @@ var file_holdfast_plan_v1_plan_proto_goTypes = []any{
 	(*Join)(nil),             // 27: holdfast.plan.v1.Join
 	(*JoinSide)(nil),         // 28: holdfast.plan.v1.JoinSide
 	(*Lookup)(nil),           // 29: holdfast.plan.v1.Lookup
-	(*Aggregate)(nil),        // 30: holdfast.plan.v1.Aggregate
-	(*AggregateCall)(nil),    // 31: holdfast.plan.v1.AggregateCall
-	(*SortKey)(nil),          // 32: holdfast.plan.v1.SortKey
-	(*Top)(nil),              // 33: holdfast.plan.v1.Top
-	(*Window)(nil),           // 34: holdfast.plan.v1.Window
-	(*WindowCall)(nil),       // 35: holdfast.plan.v1.WindowCall
-	(*Frame)(nil),            // 36: holdfast.plan.v1.Frame
-	(*FrameBound)(nil),       // 37: holdfast.plan.v1.FrameBound
-	(*Delegate)(nil),         // 38: holdfast.plan.v1.Delegate
-	(*DelegatedCall)(nil),    // 39: holdfast.plan.v1.DelegatedCall
-	(*EventTime)(nil),        // 40: holdfast.plan.v1.EventTime
-	(*Expiry)(nil),           // 41: holdfast.plan.v1.Expiry
-	(*Horizon)(nil),          // 42: holdfast.plan.v1.Horizon
-	(*Hop)(nil),              // 43: holdfast.plan.v1.Hop
-	(*Sessions)(nil),         // 44: holdfast.plan.v1.Sessions
-	(*Clock)(nil),            // 45: holdfast.plan.v1.Clock
-	(*ClockComparison)(nil),  // 46: holdfast.plan.v1.ClockComparison
-	(*Gate)(nil),             // 47: holdfast.plan.v1.Gate
-	(*Result)(nil),           // 48: holdfast.plan.v1.Result
-	(*FormerColumns)(nil),    // 49: holdfast.plan.v1.FormerColumns
-	(*Build)(nil),            // 50: holdfast.plan.v1.Build
-	(*Declaration)(nil),      // 51: holdfast.plan.v1.Declaration
-	(*Premises)(nil),         // 52: holdfast.plan.v1.Premises
-	(*TableDeclaration)(nil), // 53: holdfast.plan.v1.TableDeclaration
-	nil,                      // 54: holdfast.plan.v1.Connector.PropertiesEntry
-	nil,                      // 55: holdfast.plan.v1.Source.ViewsEntry
-	nil,                      // 56: holdfast.plan.v1.Recomputation.SettingsEntry
-	nil,                      // 57: holdfast.plan.v1.Relation.GeneratedEntry
-	nil,                      // 58: holdfast.plan.v1.Delegate.SettingsEntry
-	nil,                      // 59: holdfast.plan.v1.Premises.ViewsEntry
+	(*AsOf)(nil),             // 30: holdfast.plan.v1.AsOf
+	(*Aggregate)(nil),        // 31: holdfast.plan.v1.Aggregate
+	(*AggregateCall)(nil),    // 32: holdfast.plan.v1.AggregateCall
+	(*SortKey)(nil),          // 33: holdfast.plan.v1.SortKey
+	(*Top)(nil),              // 34: holdfast.plan.v1.Top
+	(*Window)(nil),           // 35: holdfast.plan.v1.Window
+	(*WindowCall)(nil),       // 36: holdfast.plan.v1.WindowCall
+	(*Frame)(nil),            // 37: holdfast.plan.v1.Frame
+	(*FrameBound)(nil),       // 38: holdfast.plan.v1.FrameBound
+	(*Delegate)(nil),         // 39: holdfast.plan.v1.Delegate
+	(*DelegatedCall)(nil),    // 40: holdfast.plan.v1.DelegatedCall
+	(*EventTime)(nil),        // 41: holdfast.plan.v1.EventTime
+	(*Expiry)(nil),           // 42: holdfast.plan.v1.Expiry
+	(*Horizon)(nil),          // 43: holdfast.plan.v1.Horizon
+	(*Hop)(nil),              // 44: holdfast.plan.v1.Hop
+	(*Sessions)(nil),         // 45: holdfast.plan.v1.Sessions
+	(*Clock)(nil),            // 46: holdfast.plan.v1.Clock
+	(*ClockComparison)(nil),  // 47: holdfast.plan.v1.ClockComparison
+	(*Gate)(nil),             // 48: holdfast.plan.v1.Gate
+	(*Result)(nil),           // 49: holdfast.plan.v1.Result
+	(*FormerColumns)(nil),    // 50: holdfast.plan.v1.FormerColumns
+	(*Build)(nil),            // 51: holdfast.plan.v1.Build
+	(*Declaration)(nil),      // 52: holdfast.plan.v1.Declaration
+	(*Premises)(nil),         // 53: holdfast.plan.v1.Premises
+	(*TableDeclaration)(nil), // 54: holdfast.plan.v1.TableDeclaration
+	nil,                      // 55: holdfast.plan.v1.Connector.PropertiesEntry
+	nil,                      // 56: holdfast.plan.v1.Source.ViewsEntry
+	nil,                      // 57: holdfast.plan.v1.Recomputation.SettingsEntry
+	nil,                      // 58: holdfast.plan.v1.Relation.GeneratedEntry
+	nil,                      // 59: holdfast.plan.v1.Delegate.SettingsEntry
+	nil,                      // 60: holdfast.plan.v1.Premises.ViewsEntry
 }
 var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	13,  // 0: holdfast.plan.v1.Plan.operators:type_name -> holdfast.plan.v1.Operator
@@ -4991,115 +5078,118 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	10,  // 9: holdfast.plan.v1.Call.arguments:type_name -> holdfast.plan.v1.Expr
 	9,   // 10: holdfast.plan.v1.Column.type:type_name -> holdfast.plan.v1.Type
 	14,  // 11: holdfast.plan.v1.Operator.inputs:type_name -> holdfast.plan.v1.Input
-	41,  // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
+	42,  // 12: holdfast.plan.v1.Operator.expiry:type_name -> holdfast.plan.v1.Expiry
 	19,  // 13: holdfast.plan.v1.Operator.source:type_name -> holdfast.plan.v1.Source
 	26,  // 14: holdfast.plan.v1.Operator.table:type_name -> holdfast.plan.v1.Table
 	27,  // 15: holdfast.plan.v1.Operator.join:type_name -> holdfast.plan.v1.Join
-	30,  // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	33,  // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
+	31,  // 16: holdfast.plan.v1.Operator.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	34,  // 17: holdfast.plan.v1.Operator.top:type_name -> holdfast.plan.v1.Top
 	29,  // 18: holdfast.plan.v1.Operator.lookup:type_name -> holdfast.plan.v1.Lookup
-	47,  // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
-	44,  // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
-	45,  // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
-	34,  // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
-	38,  // 23: holdfast.plan.v1.Operator.delegate:type_name -> holdfast.plan.v1.Delegate
-	7,   // 24: holdfast.plan.v1.Operator.session:type_name -> holdfast.plan.v1.Session
-	15,  // 25: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
-	10,  // 26: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
-	17,  // 27: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
-	10,  // 28: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
-	43,  // 29: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
-	16,  // 30: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
-	10,  // 31: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
-	10,  // 32: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
-	54,  // 33: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
-	18,  // 34: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
-	1,   // 35: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
-	25,  // 36: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
-	55,  // 37: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
-	40,  // 38: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
-	22,  // 39: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	20,  // 40: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	53,  // 41: holdfast.plan.v1.Source.declaration:type_name -> holdfast.plan.v1.TableDeclaration
-	21,  // 42: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
-	25,  // 43: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
-	56,  // 44: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
-	51,  // 45: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
-	24,  // 46: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
-	23,  // 47: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
-	2,   // 48: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
-	2,   // 49: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
-	9,   // 50: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
-	12,  // 51: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
-	17,  // 52: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
-	57,  // 53: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
-	52,  // 54: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
-	20,  // 55: holdfast.plan.v1.Relation.recomputation:type_name -> holdfast.plan.v1.Recomputation
-	28,  // 56: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
-	28,  // 57: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
-	10,  // 58: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
-	10,  // 59: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
-	27,  // 60: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
-	9,   // 61: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
-	31,  // 62: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
-	9,   // 63: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
-	9,   // 64: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
-	32,  // 65: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
-	9,   // 66: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
-	32,  // 67: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
-	32,  // 68: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
-	3,   // 69: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
-	4,   // 70: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
-	32,  // 71: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
-	32,  // 72: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
-	35,  // 73: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
-	5,   // 74: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
-	31,  // 75: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
-	10,  // 76: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
-	9,   // 77: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
-	36,  // 78: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
-	37,  // 79: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
-	37,  // 80: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
-	10,  // 81: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
-	10,  // 82: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
-	18,  // 83: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
-	58,  // 84: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
-	23,  // 85: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
-	39,  // 86: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
-	33,  // 87: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
-	51,  // 88: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
-	9,   // 89: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
-	9,   // 90: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
-	10,  // 91: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
-	10,  // 92: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
-	10,  // 93: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
-	42,  // 94: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
-	10,  // 95: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
-	10,  // 96: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
-	10,  // 97: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
-	30,  // 98: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
-	10,  // 99: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
-	46,  // 100: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
-	10,  // 101: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
-	10,  // 102: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
-	10,  // 103: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
-	18,  // 104: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
-	1,   // 105: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
-	48,  // 106: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
-	12,  // 107: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
-	32,  // 108: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
-	50,  // 109: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
-	49,  // 110: holdfast.plan.v1.Result.former:type_name -> holdfast.plan.v1.FormerColumns
-	7,   // 111: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
-	51,  // 112: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
-	59,  // 113: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
-	22,  // 114: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	12,  // 115: holdfast.plan.v1.TableDeclaration.unused:type_name -> holdfast.plan.v1.Column
-	116, // [116:116] is the sub-list for method output_type
-	116, // [116:116] is the sub-list for method input_type
-	116, // [116:116] is the sub-list for extension type_name
-	116, // [116:116] is the sub-list for extension extendee
-	0,   // [0:116] is the sub-list for field type_name
+	48,  // 19: holdfast.plan.v1.Operator.gate:type_name -> holdfast.plan.v1.Gate
+	45,  // 20: holdfast.plan.v1.Operator.sessions:type_name -> holdfast.plan.v1.Sessions
+	46,  // 21: holdfast.plan.v1.Operator.clock:type_name -> holdfast.plan.v1.Clock
+	35,  // 22: holdfast.plan.v1.Operator.window:type_name -> holdfast.plan.v1.Window
+	39,  // 23: holdfast.plan.v1.Operator.delegate:type_name -> holdfast.plan.v1.Delegate
+	30,  // 24: holdfast.plan.v1.Operator.as_of:type_name -> holdfast.plan.v1.AsOf
+	7,   // 25: holdfast.plan.v1.Operator.session:type_name -> holdfast.plan.v1.Session
+	15,  // 26: holdfast.plan.v1.Input.steps:type_name -> holdfast.plan.v1.Step
+	10,  // 27: holdfast.plan.v1.Step.filter:type_name -> holdfast.plan.v1.Expr
+	17,  // 28: holdfast.plan.v1.Step.project:type_name -> holdfast.plan.v1.Row
+	10,  // 29: holdfast.plan.v1.Step.repeat:type_name -> holdfast.plan.v1.Expr
+	44,  // 30: holdfast.plan.v1.Step.hop:type_name -> holdfast.plan.v1.Hop
+	16,  // 31: holdfast.plan.v1.Step.expand:type_name -> holdfast.plan.v1.Expand
+	10,  // 32: holdfast.plan.v1.Expand.calls:type_name -> holdfast.plan.v1.Expr
+	10,  // 33: holdfast.plan.v1.Row.values:type_name -> holdfast.plan.v1.Expr
+	55,  // 34: holdfast.plan.v1.Connector.properties:type_name -> holdfast.plan.v1.Connector.PropertiesEntry
+	18,  // 35: holdfast.plan.v1.Source.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 36: holdfast.plan.v1.Source.encoding:type_name -> holdfast.plan.v1.Encoding
+	25,  // 37: holdfast.plan.v1.Source.relations:type_name -> holdfast.plan.v1.Relation
+	56,  // 38: holdfast.plan.v1.Source.views:type_name -> holdfast.plan.v1.Source.ViewsEntry
+	41,  // 39: holdfast.plan.v1.Source.event_time:type_name -> holdfast.plan.v1.EventTime
+	22,  // 40: holdfast.plan.v1.Source.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	20,  // 41: holdfast.plan.v1.Source.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	54,  // 42: holdfast.plan.v1.Source.declaration:type_name -> holdfast.plan.v1.TableDeclaration
+	21,  // 43: holdfast.plan.v1.Recomputation.queries:type_name -> holdfast.plan.v1.Query
+	25,  // 44: holdfast.plan.v1.Recomputation.watched:type_name -> holdfast.plan.v1.Relation
+	57,  // 45: holdfast.plan.v1.Recomputation.settings:type_name -> holdfast.plan.v1.Recomputation.SettingsEntry
+	52,  // 46: holdfast.plan.v1.Query.declaration:type_name -> holdfast.plan.v1.Declaration
+	24,  // 47: holdfast.plan.v1.Assumptions.uses:type_name -> holdfast.plan.v1.Use
+	23,  // 48: holdfast.plan.v1.Assumptions.definitions:type_name -> holdfast.plan.v1.Definition
+	2,   // 49: holdfast.plan.v1.Definition.kind:type_name -> holdfast.plan.v1.UseKind
+	2,   // 50: holdfast.plan.v1.Use.kind:type_name -> holdfast.plan.v1.UseKind
+	9,   // 51: holdfast.plan.v1.Use.types:type_name -> holdfast.plan.v1.Type
+	12,  // 52: holdfast.plan.v1.Relation.columns:type_name -> holdfast.plan.v1.Column
+	17,  // 53: holdfast.plan.v1.Relation.values:type_name -> holdfast.plan.v1.Row
+	58,  // 54: holdfast.plan.v1.Relation.generated:type_name -> holdfast.plan.v1.Relation.GeneratedEntry
+	53,  // 55: holdfast.plan.v1.Relation.premises:type_name -> holdfast.plan.v1.Premises
+	20,  // 56: holdfast.plan.v1.Relation.recomputation:type_name -> holdfast.plan.v1.Recomputation
+	28,  // 57: holdfast.plan.v1.Join.left:type_name -> holdfast.plan.v1.JoinSide
+	28,  // 58: holdfast.plan.v1.Join.right:type_name -> holdfast.plan.v1.JoinSide
+	10,  // 59: holdfast.plan.v1.Join.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 60: holdfast.plan.v1.JoinSide.keys:type_name -> holdfast.plan.v1.Expr
+	27,  // 61: holdfast.plan.v1.Lookup.join:type_name -> holdfast.plan.v1.Join
+	27,  // 62: holdfast.plan.v1.AsOf.join:type_name -> holdfast.plan.v1.Join
+	33,  // 63: holdfast.plan.v1.AsOf.ties:type_name -> holdfast.plan.v1.SortKey
+	9,   // 64: holdfast.plan.v1.Aggregate.keys:type_name -> holdfast.plan.v1.Type
+	32,  // 65: holdfast.plan.v1.Aggregate.calls:type_name -> holdfast.plan.v1.AggregateCall
+	9,   // 66: holdfast.plan.v1.AggregateCall.argument_type:type_name -> holdfast.plan.v1.Type
+	9,   // 67: holdfast.plan.v1.AggregateCall.type:type_name -> holdfast.plan.v1.Type
+	33,  // 68: holdfast.plan.v1.AggregateCall.order:type_name -> holdfast.plan.v1.SortKey
+	9,   // 69: holdfast.plan.v1.SortKey.type:type_name -> holdfast.plan.v1.Type
+	33,  // 70: holdfast.plan.v1.Top.partition:type_name -> holdfast.plan.v1.SortKey
+	33,  // 71: holdfast.plan.v1.Top.order:type_name -> holdfast.plan.v1.SortKey
+	3,   // 72: holdfast.plan.v1.Top.ranking:type_name -> holdfast.plan.v1.Ranking
+	4,   // 73: holdfast.plan.v1.Top.layout:type_name -> holdfast.plan.v1.TopLayout
+	33,  // 74: holdfast.plan.v1.Window.partition:type_name -> holdfast.plan.v1.SortKey
+	33,  // 75: holdfast.plan.v1.Window.order:type_name -> holdfast.plan.v1.SortKey
+	36,  // 76: holdfast.plan.v1.Window.calls:type_name -> holdfast.plan.v1.WindowCall
+	5,   // 77: holdfast.plan.v1.WindowCall.function:type_name -> holdfast.plan.v1.WindowFunction
+	32,  // 78: holdfast.plan.v1.WindowCall.aggregate:type_name -> holdfast.plan.v1.AggregateCall
+	10,  // 79: holdfast.plan.v1.WindowCall.arguments:type_name -> holdfast.plan.v1.Expr
+	9,   // 80: holdfast.plan.v1.WindowCall.type:type_name -> holdfast.plan.v1.Type
+	37,  // 81: holdfast.plan.v1.WindowCall.frame:type_name -> holdfast.plan.v1.Frame
+	38,  // 82: holdfast.plan.v1.Frame.start:type_name -> holdfast.plan.v1.FrameBound
+	38,  // 83: holdfast.plan.v1.Frame.end:type_name -> holdfast.plan.v1.FrameBound
+	10,  // 84: holdfast.plan.v1.FrameBound.position:type_name -> holdfast.plan.v1.Expr
+	10,  // 85: holdfast.plan.v1.FrameBound.limit:type_name -> holdfast.plan.v1.Expr
+	18,  // 86: holdfast.plan.v1.Delegate.database:type_name -> holdfast.plan.v1.Connector
+	59,  // 87: holdfast.plan.v1.Delegate.settings:type_name -> holdfast.plan.v1.Delegate.SettingsEntry
+	23,  // 88: holdfast.plan.v1.Delegate.definitions:type_name -> holdfast.plan.v1.Definition
+	40,  // 89: holdfast.plan.v1.Delegate.calls:type_name -> holdfast.plan.v1.DelegatedCall
+	34,  // 90: holdfast.plan.v1.Delegate.top:type_name -> holdfast.plan.v1.Top
+	52,  // 91: holdfast.plan.v1.Delegate.declaration:type_name -> holdfast.plan.v1.Declaration
+	9,   // 92: holdfast.plan.v1.DelegatedCall.parameters:type_name -> holdfast.plan.v1.Type
+	9,   // 93: holdfast.plan.v1.DelegatedCall.type:type_name -> holdfast.plan.v1.Type
+	10,  // 94: holdfast.plan.v1.DelegatedCall.arguments:type_name -> holdfast.plan.v1.Expr
+	10,  // 95: holdfast.plan.v1.DelegatedCall.condition:type_name -> holdfast.plan.v1.Expr
+	10,  // 96: holdfast.plan.v1.EventTime.time:type_name -> holdfast.plan.v1.Expr
+	43,  // 97: holdfast.plan.v1.Expiry.horizons:type_name -> holdfast.plan.v1.Horizon
+	10,  // 98: holdfast.plan.v1.Horizon.floor:type_name -> holdfast.plan.v1.Expr
+	10,  // 99: holdfast.plan.v1.Horizon.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 100: holdfast.plan.v1.Horizon.partner_time:type_name -> holdfast.plan.v1.Expr
+	31,  // 101: holdfast.plan.v1.Sessions.aggregate:type_name -> holdfast.plan.v1.Aggregate
+	10,  // 102: holdfast.plan.v1.Clock.condition:type_name -> holdfast.plan.v1.Expr
+	47,  // 103: holdfast.plan.v1.Clock.comparisons:type_name -> holdfast.plan.v1.ClockComparison
+	10,  // 104: holdfast.plan.v1.Clock.values:type_name -> holdfast.plan.v1.Expr
+	10,  // 105: holdfast.plan.v1.ClockComparison.time:type_name -> holdfast.plan.v1.Expr
+	10,  // 106: holdfast.plan.v1.ClockComparison.threshold:type_name -> holdfast.plan.v1.Expr
+	18,  // 107: holdfast.plan.v1.Gate.connector:type_name -> holdfast.plan.v1.Connector
+	1,   // 108: holdfast.plan.v1.Gate.encoding:type_name -> holdfast.plan.v1.Encoding
+	49,  // 109: holdfast.plan.v1.Gate.results:type_name -> holdfast.plan.v1.Result
+	12,  // 110: holdfast.plan.v1.Result.columns:type_name -> holdfast.plan.v1.Column
+	33,  // 111: holdfast.plan.v1.Result.order:type_name -> holdfast.plan.v1.SortKey
+	51,  // 112: holdfast.plan.v1.Result.build:type_name -> holdfast.plan.v1.Build
+	50,  // 113: holdfast.plan.v1.Result.former:type_name -> holdfast.plan.v1.FormerColumns
+	7,   // 114: holdfast.plan.v1.Build.session:type_name -> holdfast.plan.v1.Session
+	52,  // 115: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
+	60,  // 116: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
+	22,  // 117: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
+	12,  // 118: holdfast.plan.v1.TableDeclaration.unused:type_name -> holdfast.plan.v1.Column
+	119, // [119:119] is the sub-list for method output_type
+	119, // [119:119] is the sub-list for method input_type
+	119, // [119:119] is the sub-list for extension type_name
+	119, // [119:119] is the sub-list for extension extendee
+	0,   // [0:119] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_plan_v1_plan_proto_init() }
@@ -5125,6 +5215,7 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Operator_Clock)(nil),
 		(*Operator_Window)(nil),
 		(*Operator_Delegate)(nil),
+		(*Operator_AsOf)(nil),
 	}
 	file_holdfast_plan_v1_plan_proto_msgTypes[9].OneofWrappers = []any{
 		(*Step_Filter)(nil),
@@ -5133,15 +5224,15 @@ func file_holdfast_plan_v1_plan_proto_init() {
 		(*Step_Hop)(nil),
 		(*Step_Expand)(nil),
 	}
-	file_holdfast_plan_v1_plan_proto_msgTypes[25].OneofWrappers = []any{}
-	file_holdfast_plan_v1_plan_proto_msgTypes[27].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[26].OneofWrappers = []any{}
+	file_holdfast_plan_v1_plan_proto_msgTypes[28].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_plan_v1_plan_proto_rawDesc), len(file_holdfast_plan_v1_plan_proto_rawDesc)),
 			NumEnums:      6,
-			NumMessages:   54,
+			NumMessages:   55,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
