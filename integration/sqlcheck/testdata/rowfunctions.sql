@@ -40,3 +40,7 @@ SELECT id, regexp_matches(s || ' a1 B', '([a-z])([0-9]*)', 'gi') AS every, regex
 SELECT id, f FROM a, json_array_elements(json_build_array(json_build_array(j, s))) e, json_array_elements_text(e) f;
 SELECT id, e.* FROM a, json_each(j) e WHERE json_typeof(j) = 'object';
 SELECT id, (SELECT json_agg(key || value) FROM json_each_text(json_build_object('b', j, 'a', s, 'b', k))) FROM a;
+SELECT id, x.* FROM a, jsonb_to_recordset(jsonb_build_array(jsonb_build_object('k', k, 's', s, 'n', n, 'j', s), '{"s": [1,2], "d": "2024-01-02"}'::jsonb)) x (k int, s text, n numeric(8,1), j jsonb, d date);
+SELECT id, x.* FROM a LEFT JOIN ROWS FROM (json_to_recordset(CASE WHEN k > 0 THEN '[{"b": true, "j": {"a" : 1}}, {"b": null, "B": 1}]'::json END) AS (b bool, j jsonb)) WITH ORDINALITY x ON true;
+SELECT id, t FROM a, jsonb_to_record(jsonb_build_object('t', s)) AS (t varchar(1));
+SELECT id, x.a FROM a, json_to_record(j) x (a int);

@@ -37,7 +37,7 @@ func parse(text string) ([]*ast.RawStmt, error) {
 	if err := checkNesting(tokens); err != nil {
 		return nil, err
 	}
-	tree, err := oliphant.Parse(text)
+	tree, text, err := parseWithLabels(text, tokens)
 	if err != nil {
 		return nil, parseError(text, err)
 	}

@@ -21,6 +21,9 @@ const inRowFunction = "functions in FROM"
 // rowFunctions binds an item of FROM with functions that return rows. It is lateral even without that keyword.
 func (b *binder) rowFunctions(env environment, f *ast.RangeFunction) (*relation, error) {
 	s := scope{binder: b, env: env.inside(env.lateral...), from: &relation{node: logical.Unit()}, clause: inRowFunction}
+	if definitions := recordDefinitions(f); len(definitions) > 0 {
+		return s.recordSet(f, definitions)
+	}
 	var calls []*planv1.Expr
 	var names []string
 	for _, item := range f.Functions {
@@ -29,6 +32,9 @@ func (b *binder) rowFunctions(env environment, f *ast.RangeFunction) (*relation,
 			return nil, err
 		}
 		for _, e := range bound {
+			if err := checkDefined(e, locate(item)); err != nil {
+				return nil, err
+			}
 			columns, given := expr.RowColumns(e)
 			calls = append(calls, columns...)
 			names = append(names, given...)
@@ -130,7 +136,7 @@ func (s *selection) checkRowCalls(distinctOn bool) (err error) {
 			err = refusal.At(offset, notSupported, "set-returning functions are not allowed in %s", inCapitals(name)).WithHint("move the call to FROM")
 		} else if expr.ReturnsRows(e) {
 			columns, _ := expr.RowColumns(e)
-			err = cmp.Or(err, forbid(len(columns) > 1, offset, name+" outside FROM", "move the call to FROM"))
+			err = cmp.Or(err, checkDefined(e, offset), forbid(len(columns) > 1, offset, name+" outside FROM", "move the call to FROM"))
 		}
 		return err != nil
 	}, slices.Concat(s.targets, s.groups)...)

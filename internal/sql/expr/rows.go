@@ -25,11 +25,15 @@ var rowFunctions = []function{
 	{712, "jsonb_object_keys", "jsonb: text", 0, rowsOf(memberRows('{', true))},
 	{713, "jsonb_each", "jsonb: jsonb", 0, rowsOf(memberRows('{', false))},
 	{714, "jsonb_each_text", "jsonb: text", nullable, rowsOf(memberRows('{', false))},
+	{715, "jsonb_to_recordset", "jsonb: jsonb", 0, rowsOf(objectRows(true))},
+	{716, "jsonb_to_record", "jsonb: jsonb", 0, rowsOf(objectRows(false))},
 	{720, "json_array_elements", "json: json", 0, rowsOf(memberRows('[', false))},
 	{721, "json_array_elements_text", "json: text", nullable, rowsOf(memberRows('[', false))},
 	{722, "json_object_keys", "json: text", 0, rowsOf(memberRows('{', true))},
 	{723, "json_each", "json: json", 0, rowsOf(memberRows('{', false))},
 	{724, "json_each_text", "json: text", nullable, rowsOf(memberRows('{', false))},
+	{725, "json_to_recordset", "json: json", 0, rowsOf(objectRows(true))},
+	{726, "json_to_record", "json: json", 0, rowsOf(objectRows(false))},
 }
 
 // maxRows limits the results of one call. It is part of the functions' meaning, because a retraction must fail as its row did.
@@ -44,6 +48,11 @@ func IsRowFunction(name string) bool {
 
 // ReturnsRows reports whether e is a call of a function that returns rows.
 func ReturnsRows(e *planv1.Expr) bool { return e.GetCall() != nil && IsRowFunction(Name(e)) }
+
+// ReturnsRecords reports whether the function of a name returns objects, whose fields the query must define as columns.
+func ReturnsRecords(name string) bool {
+	return IsRowFunction(name) && strings.Contains(name, "_to_record")
+}
 
 // IsSeries reports whether e is a call of generate_series, whose results are all different.
 func IsSeries(e *planv1.Expr) bool { return Name(e) == "generate_series" }
@@ -227,6 +236,25 @@ func memberRows(bracket byte, keys bool) func(*call) (rowGenerator, error) {
 			}
 			return nil
 		}, nil
+	}
+}
+
+// objectRows returns the elements of an array, or else the document itself. Each must be an object.
+func objectRows(ofArray bool) func(*call) (rowGenerator, error) {
+	return func(c *call) (rowGenerator, error) {
+		elements, err := memberRows('[', false)(c)
+		return func(args value.Row, add func(value.Value) error) error {
+			addObject := func(v value.Value) error {
+				if j := value.JSON(v.Text()).Trimmed(); j[0] != '{' {
+					return wrongContainer('{', value.JSONB(j))
+				}
+				return add(v)
+			}
+			if ofArray {
+				return elements(args, addObject)
+			}
+			return addObject(args[0])
+		}, err
 	}
 }
 
