@@ -16,6 +16,7 @@ from .connectors.postgres import PostgresSource
 from .datastream import DataStream, _Returned, _same, operate
 from .engine.chain.graph import Graph, Input, Node
 from .engine.chain.resultflow import is_provisional
+from .engine.chain.rowclasses import likely_class
 from .engine.edgecodec.crossing import Typed
 from .engine.rowcodec.columns import columns_of, row_type_of
 from .engine.rowcodec.rowforms import branches_of
@@ -58,6 +59,21 @@ class _Rows(Typed):
         self.hold, self.give = to_row, reader_of(result).read
 
 
+class _CheckedRows(_Rows):
+    """Encodes values whose class has only been inferred. A value of another class would become a row of nulls."""
+
+    def __init__(self, uid: str, kind: type) -> None:
+        super().__init__(uid)
+        self.hold, self._kind = self._checked_row, kind
+
+    def _checked_row(self, value: Any) -> Any:
+        if type(value) is not self._kind:
+            raise JobProgramError(
+                f"a query expected {self._kind.__name__}, but got {type(value).__name__}: name the class with SqlInput(stream, Order)"
+            )
+        return to_row(value)
+
+
 def add_query(env: Graph, text: str, result: Any, key: Key, uid: str, tables: Mapping[str, DataStream | SqlInput]) -> DataStream:
     """Adds a query with its inputs, and returns its results."""
     uid = uid or env.free_uid("sql")
@@ -93,6 +109,8 @@ def _add_input(env: Graph, uid: str, name: str, given: DataStream | SqlInput) ->
         return _declare(env, uid, "sql-input", {"name": name, "table": ", ".join(source.paths), **login}, [])
     listed = next(map(type, _collection_of(stream._node) or ()), None)
     type_ = table.type or stream._type() or stream._annotated() or listed
+    inferred = None if type_ else likely_class(stream._inputs)
+    type_ = type_ or inferred
     _warn_of_durations(name, type_)
     properties = _described(type_)
     if not properties["columns"]:
@@ -101,7 +119,9 @@ def _add_input(env: Graph, uid: str, name: str, given: DataStream | SqlInput) ->
     properties |= {"name": name, "key": table.key, "event-time": table.event_time, "bounded": bounded}
     if any(map(is_provisional, stream._inputs)):
         stream = stream.final(uid=f"{uid}-final")
-    edges = [Input(part.node, tag=part.tag, crossing=_Rows(uid)) for part in stream._inputs]
+    edges = [
+        Input(part.node, tag=part.tag, crossing=_CheckedRows(uid, inferred) if inferred else _Rows(uid)) for part in stream._inputs
+    ]
     return _declare(env, uid, "sql-input", properties, edges)
 
 

@@ -53,7 +53,8 @@ def over_topics(env: hf.StreamExecutionEnvironment) -> None:
 
     totals = env.sql(environ["QUERY"], hf.Change[Total], uid="totals", products=products, purchases=unique)
     totals.sink_to(hf.KafkaSink(environ["TOTALS"], brokers, format=hf.Json()), hf.to_upsert, uid="topic")
-    windows = env.sql(environ["WINDOWS"], Total, uid="windows", purchases=hf.SqlInput(unique, event_time="at"))
+    copied = unique.map(lambda p: Purchase(p.id, p.product_id, p.quantity, p.at))
+    windows = env.sql(environ["WINDOWS"], Total, uid="windows", purchases=hf.SqlInput(copied, event_time="at"))
     windows.sink_to(hf.PostgresSink(environ["DATABASE"], environ["TABLE"], password=PASSWORD), uid="table")
 
 
