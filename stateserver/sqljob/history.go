@@ -21,7 +21,7 @@ func (x *submission) overwrites(ctx context.Context, next *stored) (yes bool, _ 
 		return true, nil
 	}
 	err := x.eachTable(ctx, next, func(registry *postgres.Registry, t postgres.Table) error {
-		yes = yes || t.Owned && registry.MayHaveRows(ctx, t)
+		yes = yes || (t.Owned || t.Keyed && registry.HadOwner(ctx, t)) && registry.MayHaveRows(ctx, t)
 		return nil
 	})
 	return yes, err
@@ -36,20 +36,33 @@ func (x *submission) checkHistory(ctx context.Context, next *stored) error {
 	if err != nil || !overwrites && x.before == nil {
 		return err
 	}
-	for _, o := range next.operators(func(o *planv1.Operator) bool { return o.GetSource().GetConnector() != nil && !usesDatabase(o) }) {
+	topics, err := x.shortenedTopics(ctx, next)
+	if len(topics) > 0 && overwrites && !next.bounded() && !x.request.GetAcceptLoss() {
+		remedy := "write them to another view"
+		if x.before != nil && x.request.GetRebuild() {
+			remedy = "leave out --rebuild to keep the history, " + remedy
+		}
+		return fmt.Errorf("the topic %s is not read from its first offset, so new results would lack its older records; "+
+			"%s, or replace the present ones anyway with --rebuild --accept-loss", topics[0], remedy)
+	}
+	for _, topic := range topics {
+		x.warnf("the topic %s is not read from its first offset, so the new results lack its older records", topic)
+	}
+	return err
+}
+
+// shortenedTopics returns the result of shortenedTopic for each source that has one.
+func (x *submission) shortenedTopics(ctx context.Context, s *stored) (topics []string, _ error) {
+	for _, o := range s.operators(readsRecords) {
 		topic, err := x.shortenedTopic(ctx, o)
-		switch {
-		case err != nil:
-			return fmt.Errorf("%s cannot be read, so the results stay as they are: %w", o.GetSource().GetRelations()[0].GetName(), err)
-		case topic == "":
-		case overwrites && !next.bounded() && !x.request.GetAcceptLoss():
-			return fmt.Errorf("the topic %s is not read from its first offset, so new results would lack its older records; "+
-				"write them to another view, or replace the present ones anyway with --rebuild --accept-loss", topic)
-		default:
-			x.warnf("the topic %s is not read from its first offset, so the new results lack its older records", topic)
+		if err != nil {
+			return nil, fmt.Errorf("%s cannot be read, so the results stay as they are: %w", o.GetSource().GetRelations()[0].GetName(), err)
+		}
+		if topic != "" {
+			topics = append(topics, topic)
 		}
 	}
-	return nil
+	return topics, nil
 }
 
 // shortenedTopic returns a topic of a source that has lost its beginning, or "" if there is none.

@@ -220,6 +220,9 @@ func (x *expansion) settle(script *holdfastv1.SqlScript) error {
 	if script.Settings[action] == "" && x.program.Spec.RecordErrorAction == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP {
 		script.Overrides = map[string]string{action: "skip"}
 	}
+	if script.Settings[action] == "dead-letter" {
+		return fmt.Errorf("%s of a query in a program must be fail or skip; only a script writes dead letters", action)
+	}
 	_, err := readSettings(script.Settings, script.Overrides)
 	return err
 }

@@ -96,57 +96,77 @@ func (x *submission) planIndependent(ctx context.Context, next *stored) error {
 	return err
 }
 
-// graftScript replaces the plan of a changed script by one that continues its unchanged results (rule Q80). It leaves the plan alone
-// if there are none, or if anything but materialized views has changed.
+// graftScript replaces the plan of a changed script by one that continues its unchanged and its amended results (rules Q80 and Q110). It
+// leaves the plan alone if there are none, or if anything but a materialized view would have to be built or dropped.
 func (x *submission) graftScript(ctx context.Context, next, earlier *stored) error {
 	if !x.mayGraft(next, earlier) {
 		return nil
 	}
-	was, err := x.planEach(ctx, requestOf(x.response.Name, earlier), true)
+	views, changed, err := x.compareScripts(ctx, next, earlier)
 	if err != nil {
 		return err
 	}
-	views, err := x.planEach(ctx, x.request, false)
-	if err != nil {
+	amended := x.amendmentsOf(earlier)
+	if changed, err = amended.apply(ctx, views, changed); err != nil {
 		return err
 	}
-	base := &stored{plan: plan.WithBuilds(earlier.plan)}
-	changed := slices.DeleteFunc(slices.Clone(views), func(one *stored) bool {
-		return base.newest(one.results()[0]) != nil && slices.ContainsFunc(was, func(old *stored) bool { return continues(one.plan, old.plan) })
-	})
+	base := &stored{plan: plan.WithBuilds(amended.base.plan)}
 	omitted := slices.DeleteFunc(base.results(), func(r *planv1.Result) bool { return next.newest(r) != nil })
 	touched := slices.Clone(omitted)
 	for _, one := range changed {
 		touched = append(touched, one.results()[0], cmp.Or(base.newest(one.results()[0]), one.results()[0]))
 	}
-	if len(changed) == len(views) || slices.ContainsFunc(touched, func(r *planv1.Result) bool { return !r.Owned }) {
+	if len(changed) == len(views) || !keepsLogins(next, base) || slices.ContainsFunc(touched, func(r *planv1.Result) bool { return !r.Owned }) {
 		return nil
 	}
-	if slices.ContainsFunc(touched, func(r *planv1.Result) bool { return base.newest(r) != nil }) { // state is dropped, as by a rebuild
-		if err := mayEnd(ctx, x.current); err != nil {
+	if len(touched)+len(amended.effects) > 0 && !keepsLogins(next, earlier) { // output that is not yet written would get the new columns
+		return errors.New("the script has both another login and other queries; submit one change after the other")
+	}
+	if len(amended.effects) > 0 || slices.ContainsFunc(touched, func(r *planv1.Result) bool { return base.newest(r) != nil }) {
+		if err := mayEnd(ctx, x.current); err != nil { // as after a rebuild, there is no way back
 			return err
 		}
 	}
-	next.plan = plan.Prune(plan.Graft(base.plan, additionsTo(base, changed)...), idsOf(omitted))
+	next.plan = amended.base.plan
+	if len(touched) > 0 {
+		next.plan = plan.Prune(plan.Graft(base.plan, additionsTo(base, changed)...), idsOf(omitted))
+	}
 	x.grafts = true
 	x.added = changed
-	if len(touched) == 0 {
-		next.plan = earlier.plan
-	}
+	x.response.Warnings = append(x.response.Warnings, amended.effects...)
 	return nil
+}
+
+// compareScripts plans each result alone. It also returns those that the earlier script is not known to have had.
+func (x *submission) compareScripts(ctx context.Context, next, earlier *stored) (views, changed []*stored, err error) {
+	var was []*stored
+	if keepsLogins(next, earlier) {
+		was, err = x.planEach(ctx, requestOf(x.response.Name, earlier), true)
+	}
+	if err == nil {
+		views, err = x.planEach(ctx, x.request, false)
+	}
+	changed = slices.DeleteFunc(slices.Clone(views), func(one *stored) bool {
+		return earlier.newest(one.results()[0]) != nil && slices.ContainsFunc(was, func(old *stored) bool { return continues(one.plan, old.plan) })
+	})
+	return views, changed, err
 }
 
 func (x *submission) mayGraft(next, earlier *stored) bool {
 	if earlier == nil || earlier != x.before || continues(next.plan, earlier.plan) || !feature.SQLAnyView.EnabledAt(x.node.Link().ClusterVersion()) {
 		return false
 	}
+	return troubleOf(x.current) == noTrouble && !next.bounded() && !earlier.bounded() && next.independent() == earlier.independent() && next.terminal() == nil
+}
+
+// keepsLogins reports whether a plan reaches each database of an earlier one in the same way.
+func keepsLogins(next, earlier *stored) bool {
 	hasLogin := func(o *planv1.Operator) bool {
 		return slices.ContainsFunc(next.operators(usesDatabase), func(now *planv1.Operator) bool {
 			return maps.Equal(connectorOf(now).GetProperties(), connectorOf(o).GetProperties())
 		})
 	}
-	keepsLogins := len(earlier.operators(func(o *planv1.Operator) bool { return usesDatabase(o) && !hasLogin(o) })) == 0
-	return keepsLogins && troubleOf(x.current) == noTrouble && !next.bounded() && !earlier.bounded() && next.independent() == earlier.independent()
+	return len(earlier.operators(func(o *planv1.Operator) bool { return usesDatabase(o) && !hasLogin(o) })) == 0
 }
 
 func additionsTo(base *stored, views []*stored) (all []plan.Addition) {

@@ -25,6 +25,7 @@ const (
 	// The settings with recoveryPrefix belong to one submission, and are not stored.
 	recoveryPrefix = "execution.state-recovery."
 	savepointKey   = recoveryPrefix + "path"
+	keepHistoryKey = recoveryPrefix + "keep-history"
 )
 
 // defaultSettings are the defaults in which SQL jobs differ from programs. A first result, however large, is part of one checkpoint.
@@ -42,6 +43,8 @@ type jobSettings struct {
 	recomputing     connector.Recomputing
 	notes           []string
 	independent     bool
+	// letterPath is the directory for dead letters, or empty.
+	letterPath string
 }
 
 // interval returns the time between two checkpoints of a job that has changes.
@@ -64,6 +67,9 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 		return s, fmt.Errorf("%s must be true or false, got %.40q", independentKey, all[independentKey])
 	}
 	delete(all, independentKey)
+	delete(all, keepHistoryKey)
+	s.letterPath = all[letterPathKey]
+	delete(all, letterPathKey)
 	if s.recomputing, err = takeRecomputing(all); err != nil {
 		return s, err
 	}
@@ -73,12 +79,14 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 	loaded := config.Load(config.Sources{Reader: config.ForProgram, Program: all})
 	s.notes = loaded.Notes
 	s.Environment = job.OnNode(&job.NodeOptions{Getenv: func(string) string { return "" }, Configuration: loaded, Logger: slog.New(slog.DiscardHandler)})
-	s.options.Skip = s.ErrorSettings.Action == "skip"
+	s.options.Skip = s.ErrorSettings.Action == "skip" || s.writesLetters()
 	switch {
 	case len(s.Problems) > 0:
 		return s, errors.Join(s.Problems...)
 	case s.ErrorSettings.Action != "fail" && !s.options.Skip:
-		return s, fmt.Errorf("execution.record-errors.action of a SQL job must be fail or skip, got %s", s.ErrorSettings.Action)
+		return s, fmt.Errorf("execution.record-errors.action of a SQL job must be fail, skip or dead-letter, got %s", s.ErrorSettings.Action)
+	case s.writesLetters() && (s.ErrorSettings.DeadLetterTopic == "") == (s.letterPath == ""):
+		return s, fmt.Errorf("dead letters need either a topic in %s or a directory in %s", letterTopicKey, letterPathKey)
 	case s.Parallelism < 1:
 		return s, errors.New("parallelism.default of a SQL job must be a number")
 	case loaded.Config.Job.StateBackend == coordinator.MemoryBackend || loaded.IsSet("state.memory.max-size"):

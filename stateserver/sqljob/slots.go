@@ -90,6 +90,10 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	if err != nil {
 		return err
 	}
+	letters, err := given.deadLetters(s.spec.GetName(), found.plan)
+	if err != nil {
+		return err
+	}
 	cfg.WorkingCopyBytes = max(cfg.WorkingCopyBytes, given.CopyBytes)
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay
@@ -101,7 +105,10 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	}
 	for _, o := range found.plan.GetOperators() {
 		cfg.OperatorUIDs = append(cfg.OperatorUIDs, o.GetUid())
-		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, Database: database, News: news}
+		if sink := sqltask.LetterSink(o); letters != nil && sink != "" {
+			cfg.OperatorUIDs = append(cfg.OperatorUIDs, sink)
+		}
+		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, DeadLetters: letters, Database: database, News: news}
 		if o.GetSource() == nil || relational.FromProgram(o) {
 			continue
 		}

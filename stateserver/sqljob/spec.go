@@ -50,7 +50,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 			return nil, err
 		}
 	}
-	return r, nil
+	return r, x.addLetterSinks(ctx, r, s, given)
 }
 
 // releaseOf returns the current job's release if the script and its settings are the same. Any other submission is a new release, even if an

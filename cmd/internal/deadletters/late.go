@@ -3,6 +3,7 @@ package deadletters
 import (
 	"fmt"
 	"math"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -45,14 +46,14 @@ func (j *Job) late(l Letter, topic string) string {
 		for _, in := range o.Inputs {
 			reached[o.Uid] = reached[o.Uid] || reached[in.OperatorUid] && !in.Table
 		}
-		if !reached[o.Uid] || !dropsLate(o.Definition) {
+		if !reached[o.Uid] || !dropsLate(o.Definition) && !expiresRows(o) {
 			continue
 		}
 		switch now, known := j.dataTimes[j.graph.ChainOf(o.Uid).Operators[0].Uid]; {
 		case !known && j.description.GetSummary().GetLatestCompletedCheckpoint() == 0 && j.description.GetSpec().GetCheckpoint().GetIntervalMs() > 0:
 			return fmt.Sprintf("try again when the job has a checkpoint, which shows whether operator %q would drop the record as late", o.Uid)
 		case !known:
-		case ownTime:
+		case ownTime || o.Sql != nil:
 			return fmt.Sprintf("operator %q drops late records, and the letter does not have the event time that the job takes from the record", o.Uid)
 		case lastTime(o.Definition, l.Timestamp.UnixMilli()) <= now:
 			return fmt.Sprintf("the record is too old for operator %q, which would drop it as late", o.Uid)
@@ -65,6 +66,11 @@ func (j *Job) late(l Letter, topic string) string {
 func dropsLate(d *holdfastv1.OperatorDefinition) bool {
 	w := d.GetWindows()
 	return d != nil && d.Kind != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN && !d.LateOutput && !w.GetProcessingTime() && w.GetCount() == 0
+}
+
+// expiresRows reports whether an operator belongs to a query, and drops its state as event time advances.
+func expiresRows(o *holdfastv1.Operator) bool {
+	return o.Sql != nil && slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS })
 }
 
 // lastTime returns the data time at which an operator begins to treat a record with the given timestamp as late, fully or in part.

@@ -7,12 +7,15 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/replay"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
 // `unreplayable` returns the reason why a letter can never be replayed, or "" if it can be.
 func unreplayable(l Letter) string {
 	switch {
+	case l.Unit() == "row":
+		return "the letter is of a row of a table, a join or a group, and not of one record"
 	case l.Unit() != "record":
 		return "the letter is of a window, a pair or a timer, which no source has read"
 	case l.Header("from") != "":
@@ -42,7 +45,11 @@ func (j *Job) held(l Letter, from topic) string {
 		return why + "; --accept-repeated replays it all the same"
 	}
 	if why := j.late(l, to); why != "" && !j.AcceptLate {
-		return why + "; --accept-late replays it all the same, and `holdfast run --fresh` computes everything again"
+		again := "holdfast run --fresh"
+		if traits.IsSQL(j.description.GetSpec()) {
+			again = "holdfast sql --rebuild"
+		}
+		return why + "; --accept-late replays it all the same, and `" + again + "` computes everything again"
 	}
 	return ""
 }

@@ -27,6 +27,8 @@ type Program struct {
 	Database Database
 	// Errors has the limits on skipped rows.
 	Errors config.RecordErrors
+	// DeadLetters is nil unless skipped rows become dead letters.
+	DeadLetters *DeadLetters
 	// News gets a value, if it has room, when a checkpoint would have work to do. It may be nil.
 	News chan<- struct{}
 }
@@ -40,7 +42,13 @@ func (p *Program) NewTask(rt *slot.Runtime) (_ slot.Task, err error) {
 	t := &task{Program: p, rt: rt, current: noRecord, fromProgram: relational.FromProgram(p.Plan.GetOperators()[head])}
 	options := p.Options
 	options.Database = t.compute
+	if p.DeadLetters != nil {
+		options.DeadLetter = t.writeLetter
+	}
 	if t.chain, err = relational.NewChain(p.Plan, head, t, options); err != nil {
+		return nil, err
+	}
+	if err := t.openLetters(); err != nil {
 		return nil, err
 	}
 	t.account = rt.OpenAccount(budget.Queries)
@@ -62,6 +70,8 @@ type task struct {
 	chain   *relational.Chain
 	run     *slot.Run
 	account *budget.Account
+	// `letters` has the sink for the dead letters of each operator.
+	letters map[int]*slot.SinkOutput
 	// `current` is the index of the source's record that is being read. It is shown in messages if showsRecords is set.
 	current      int
 	showsRecords bool
@@ -175,10 +185,15 @@ func (t *task) explain(err error) error {
 
 // locate describes the failure of a row, with its record if that is known.
 func (t *task) locate(operator int, cause error) string {
-	if !t.showsRecords || t.current == noRecord || t.uid(operator) != t.rt.OperatorUID() {
+	if !t.isAtRecord(operator) {
 		return cause.Error()
 	}
 	return t.rt.RecordError(t.current, t.uid(operator), cause, "").Error()
+}
+
+// isAtRecord reports whether an operator is a source of a topic or of files, and is reading a record.
+func (t *task) isAtRecord(operator int) bool {
+	return t.showsRecords && t.current != noRecord && t.uid(operator) == t.rt.OperatorUID()
 }
 
 func (t *task) uid(operator int) string { return t.Plan.GetOperators()[operator].GetUid() }
@@ -188,6 +203,10 @@ func (t *task) totals() (all []*holdfastv1.OperatorTotals) {
 		totals := &holdfastv1.OperatorTotals{
 			OperatorUid: t.uid(counted.Operator), RecordsIn: counted.In, RecordsOut: counted.Out, Skipped: counted.Skipped,
 			StateAdded: counted.StateAdded, StateRemoved: counted.StateRemoved, Late: counted.Late,
+		}
+		if t.DeadLetters != nil {
+			totals.DeadLettered = counted.Skipped
+			totals.Skipped = 0
 		}
 		if counted.Waits {
 			counted.Held = t.waiting()

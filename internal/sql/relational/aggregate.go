@@ -118,11 +118,15 @@ func (a *aggregate) group(key []byte, row value.Row, at int64) (*group, error) {
 	}
 	a.groups.size += 2 * len(stored) // a minimum or maximum is kept with its sort key
 	g.storedBytes = len(stored)
-	if err := g.merge(stored); err != nil {
+	calls, err := a.groups.restore(g, stored)
+	if err != nil {
 		return nil, err
 	}
 	if !a.horizon.isFinal() {
 		g.emitted = a.outcome(g)
+	}
+	if g.emitted.exists { // the row was emitted without the calls that have been added since
+		clear(g.emitted.row[a.groups.keys+calls:])
 	}
 	return g, a.chain.paceWide(len(stored))
 }
@@ -136,7 +140,10 @@ func (g *group) outcome(c *Chain, keys int) (o outcome) {
 	o = outcome{exists: true, row: c.values.take(keys + len(g.accumulators))}
 	_, o.err = value.DecodeRow(o.row[:0], g.spellings.first())
 	for i := 0; i < len(g.accumulators) && o.err == nil; i++ {
-		o.row[keys+i], o.err = g.accumulators[i].Result()
+		o.row[keys+i] = value.Value{}
+		if g.knows(i) {
+			o.row[keys+i], o.err = g.accumulators[i].Result()
+		}
 	}
 	return o
 }
@@ -341,7 +348,7 @@ func (n *node) emitOutcome(o outcome, weight int64) error {
 	case !o.exists:
 		return nil
 	case o.err != nil:
-		return n.fail(o.err, weight, n.emitsFinal())
+		return n.failRow(o.row, o.err, weight, n.emitsFinal())
 	}
 	return n.emit(o.row, weight)
 }

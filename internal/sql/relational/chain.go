@@ -23,6 +23,8 @@ type Options struct {
 	MaxPairs int64
 	// Skip leaves out the rows that fail. Their errors are still added up, so that a later version can do without Skip.
 	Skip bool
+	// DeadLetter is nil, or takes each row that Skip leaves out. The row has the columns that the operator emits, or is nil.
+	DeadLetter func(operator int, row value.Row, cause error) error
 	// Database answers a whole batch, or returns the error that ends the attempt. It may be nil if the plan delegates nothing.
 	Database func(*catalog.Batch) error
 	// SideWork lets tests shorten the time in which a step replays rows.

@@ -57,7 +57,7 @@ func (a *aggregate) expectElements(changed []*group) {
 func (a *aggregate) collect(g *group) error {
 	for i := 0; a.collects && i < len(g.accumulators); i++ {
 		c, ok := g.accumulators[i].(*collection)
-		if !ok {
+		if !ok || !g.knows(i) {
 			continue
 		}
 		if g.emitted.exists {

@@ -37,6 +37,9 @@ type edge struct {
 	muted         bool
 	// `own` is a report that only this edge sends, at each step. It may be empty.
 	own report
+	// `row` is the sender's current row. In a `dry` run, the edge only finds out whether that row fails.
+	row value.Row
+	dry bool
 }
 
 func (n *node) connect(receiver, input int) (err error) {
@@ -86,7 +89,9 @@ func (e *edge) put(row value.Row, weight int64) error {
 	meter := &e.from.chain.meter
 	used := meter.Used
 	e.expanded = 0
+	e.row = row
 	err := e.putFrom(0, row, weight)
+	e.row = nil
 	e.from.chain.noteTexts((meter.Used - used) / 2)
 	meter.Restore(used)
 	if err != nil {
@@ -129,6 +134,8 @@ func (e *edge) putFrom(first int, row value.Row, weight int64) error {
 	switch {
 	case err != nil:
 		return e.fail(err, weight)
+	case e.dry:
+		return nil
 	case key != nil:
 		e.key = key
 	case !e.keepsUnmatched:
@@ -146,7 +153,10 @@ func (e *edge) putFrom(first int, row value.Row, weight int64) error {
 }
 
 func (e *edge) fail(cause error, weight int64) error {
-	text, err := e.from.classify(cause, weight, e.from.emitsFinal())
+	if e.dry {
+		return &RowError{e.from.index, cause}
+	}
+	text, err := e.from.classify(e.row, cause, weight, e.from.emitsFinal())
 	if text == "" {
 		return err
 	}

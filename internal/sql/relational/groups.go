@@ -46,6 +46,8 @@ type group struct {
 	key          []byte
 	spellings    spellings
 	accumulators []expr.Accumulator
+	// `unknown` has the calls that were added after the group began.
+	unknown []int
 	// `emitted` is the result that later operators have.
 	emitted     outcome
 	storedBytes int
@@ -63,7 +65,11 @@ type outcome struct {
 
 func (g *group) append(dst []byte) []byte {
 	dst = g.spellings.append(dst)
-	for _, a := range g.accumulators {
+	for i, a := range g.accumulators {
+		if !g.knows(i) {
+			dst = append(dst, unknownCall...)
+			continue
+		}
 		start := len(dst)
 		dst = a.Append(dst)
 		var size [binary.MaxVarintLen64]byte

@@ -200,7 +200,12 @@ func (n *node) emitsFinal() bool {
 
 // fail handles the failure of a row inside the operator (rule Q6).
 func (n *node) fail(cause error, weight int64, final bool) error {
-	text, err := n.classify(cause, weight, final)
+	return n.failRow(nil, cause, weight, final)
+}
+
+// failRow is like fail, for a row that the operator would have emitted.
+func (n *node) failRow(row value.Row, cause error, weight int64, final bool) error {
+	text, err := n.classify(row, cause, weight, final)
 	if text == "" {
 		return err
 	}
@@ -208,7 +213,7 @@ func (n *node) fail(cause error, weight int64, final bool) error {
 }
 
 // classify returns the text with which a failure travels to the gates, or "" if the row is never retracted.
-func (n *node) classify(cause error, weight int64, final bool) (string, error) {
+func (n *node) classify(row value.Row, cause error, weight int64, final bool) (string, error) {
 	if n.chain.fatal != nil {
 		return "", n.chain.fatal
 	}
@@ -217,8 +222,7 @@ func (n *node) classify(cause error, weight int64, final bool) (string, error) {
 		return "", &RowError{n.index, cause}
 	}
 	if skip && weight > 0 {
-		n.skipped += uint64(weight)
-		if err := n.chain.host.Skipped(n.index, cause); err != nil || final {
+		if err := n.leaveOut(row, cause, weight); err != nil || final {
 			return "", err
 		}
 	}

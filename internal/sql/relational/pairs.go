@@ -71,7 +71,7 @@ func (p *pairs) emitPair(side int, d delta, other entry) (bool, error) {
 	if p.condition != nil {
 		v, err := p.condition(joined)
 		if err != nil {
-			return false, p.fail(err, weight, p.final)
+			return false, p.failRow(joined, err, weight, p.final)
 		}
 		if !v.Bool() {
 			return false, nil

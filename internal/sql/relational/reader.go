@@ -51,7 +51,7 @@ func (r *reader) read(key, record []byte) error {
 	if !found {
 		return nil
 	}
-	return r.emit(row, 1)
+	return r.emitRecord(row)
 }
 
 func (r *reader) readValues() error {

@@ -17,9 +17,10 @@ type result struct {
 	chain *Chain
 	index int
 	// `number` identifies the result's state.
-	number  int64
-	pending *pending
-	errors  *errorCount
+	number     int64
+	pending    *pending
+	errors     *errorCount
+	formerRows formerRows
 	// `copies` counts the released copies of each row if `numbered` is set, and otherwise the rows of each key that may have several.
 	copies *bag
 	// `duplicates` counts the rows whose key another row has too. They cannot be skipped.
@@ -39,6 +40,7 @@ type result struct {
 
 func newResult(g *gate, index int) (r *result, err error) {
 	r = &result{Result: g.spec.GetGate().GetResults()[index], gate: g, chain: g.chain, index: index}
+	r.formerRows = formerRowsOf(r.Result)
 	r.numbered = r.GetSurrogate() && !r.GetUnique()
 	r.keyed = !r.numbered && (r.GetSurrogate() || len(r.GetKey()) > 0)
 	if r.copies, err = g.bag(copiesState); err != nil {
@@ -88,12 +90,12 @@ func (r *result) add(deltas []delta) error {
 
 // entryOf returns an entry whose field begins with the row's key, or with its place in the order.
 func (r *result) entryOf(d delta) (entry, error) {
-	row := d.row[:len(r.GetColumns())]
+	row := r.formerRows.widen(d.row[:len(r.GetColumns())])
 	switch {
 	case r.numbered:
 		return r.chain.entryOf(nil, row, d.weight), nil
 	case !r.keyed:
-		return r.chain.sorted(r.GetOrder(), d.row, d.weight)
+		return r.chain.sorted(r.GetOrder(), r.formerRows.widen(d.row), d.weight)
 	}
 	r.scratch = columnsKey(r.scratch, r.GetColumns(), r.GetKey(), row)
 	return r.chain.entryOf(r.scratch, row, d.weight), nil
@@ -128,6 +130,9 @@ func (r *result) release(first bool) error {
 			return err
 		}
 	}
+	if err := r.reshape(); err != nil {
+		return err
+	}
 	if err := r.pending.drain(r.GetOrder(), r.releaseAll); err != nil {
 		return err
 	}
@@ -158,7 +163,7 @@ func (r *result) releaseAll(entries []sortedEntry) error {
 }
 
 func (r *result) releaseRow(e sortedEntry) error {
-	row, err := r.chain.decode(e.row)
+	row, err := r.decode(e.row)
 	if err != nil {
 		return err
 	}
@@ -171,6 +176,9 @@ func (r *result) releaseKeyed(e sortedEntry) error {
 		if err := r.endKey(); err != nil {
 			return err
 		}
+	}
+	if superseded, err := r.isSuperseded(e); superseded || err != nil {
+		return err
 	}
 	if e.count != 1 && e.count != -1 || e.count == r.last.count {
 		return fmt.Errorf("%s has several rows for a key that was unique when the query was planned, so %w", r.GetName(), ErrInconsistent)
@@ -190,7 +198,7 @@ func (r *result) endKey() error {
 		return nil
 	}
 	r.last = sortedEntry{}
-	row, err := r.chain.decode(e.row)
+	row, err := r.decode(e.row)
 	if err != nil {
 		return err
 	}
@@ -213,7 +221,7 @@ func (r *result) endKey() error {
 
 // releaseNumbered adds or removes the last copies of a row.
 func (r *result) releaseNumbered(e sortedEntry) error {
-	row, err := r.chain.decode(e.row)
+	row, err := r.decode(e.row)
 	if err != nil {
 		return err
 	}
@@ -234,7 +242,7 @@ func (r *result) releaseNumbered(e sortedEntry) error {
 
 // releaseSerial adds the copies of a row that is never removed, with the next serial numbers as their keys.
 func (r *result) releaseSerial(e sortedEntry) error {
-	row, err := r.chain.decode(e.row)
+	row, err := r.decode(e.row)
 	if err != nil {
 		return err
 	}

@@ -66,7 +66,7 @@ func (g *buildGate) sweepBuild(number int64) (done bool, _ error) {
 			return false, err
 		}
 	}
-	for _, name := range []string{tokenNumber, errorsNumber, duplicatesNumber, serialNumber} {
+	for _, name := range []string{tokenNumber, errorsNumber, duplicatesNumber, serialNumber, amendmentsNumber} {
 		if err := g.token.state.Put(g.token.sibling(name, number).key, nil); err != nil {
 			return false, err
 		}

@@ -101,6 +101,7 @@ const (
 	attributedNumber = "attributed"
 	duplicatesNumber = "duplicates"
 	serialNumber     = "serial"
+	amendmentsNumber = "amendments"
 )
 
 // sibling returns a number in the same state that belongs to one result.

@@ -230,8 +230,8 @@ func (c *sqlCommit) each(ctx context.Context, f func(r *tuple.Record, release in
 func (c *sqlCommit) writeInOrder(ctx context.Context) (err error) {
 	for pass, last := -1, 0; pass <= last && err == nil; pass++ {
 		last, err = c.each(ctx, func(r *tuple.Record, release int) error {
-			switch {
-			case release == pass && r.Op != tuple.Delete, release == pass+1 && r.Op == tuple.Delete:
+			switch isEarly := r.Op == tuple.Delete || r.Op == tuple.Reshape; {
+			case release == pass && !isEarly, release == pass+1 && isEarly:
 				return c.take(ctx, r)
 			case release == pass+1 && r.Op == tuple.Upsert && c.to.results[r.Table].owned:
 				return c.deleteEarly(ctx, r)
@@ -257,6 +257,8 @@ func (c *sqlCommit) take(ctx context.Context, r *tuple.Record) error {
 		return c.add(ctx, r.Table, r.Old, true)
 	case tuple.Clear:
 		return c.clear(ctx, r.Table)
+	case tuple.Reshape:
+		return c.amendView(ctx, r)
 	case tuple.Open:
 		return c.endRelease(ctx, r)
 	}

@@ -175,7 +175,7 @@ func (r *Registry) get(ctx context.Context, to any, sql string, args ...string) 
 type Table struct {
 	// Planned is the name in the script, and Name the present one. Both are qualified and quoted.
 	Planned, Name string
-	Owned, Exists bool
+	Owned, Keyed, Exists bool
 	// Job is the job that has created the table of a view, or empty.
 	Job string
 }
@@ -195,9 +195,18 @@ func (r *Registry) Tables(ctx context.Context) (all []Table, _ error) {
 		if err != nil {
 			return nil, r.explain(err)
 		}
-		all = append(all, Table{result.planned, result.name, result.owned, exists, created[result.planned].job})
+		all = append(all, Table{result.planned, result.name, result.owned, len(result.key) > 0, exists, created[result.planned].job})
 	}
 	return all, nil
+}
+
+// HadOwner reports whether a job with an unbounded input is known to have written a table.
+func (r *Registry) HadOwner(ctx context.Context, t Table) bool {
+	had, _ := r.db.holds(ctx, "to_regclass('holdfast_owners') IS NOT NULL") // after an error it is not known
+	if had {
+		had, _ = r.db.holds(ctx, "EXISTS (SELECT FROM holdfast_owners WHERE name = $1)", t.Planned)
+	}
+	return had
 }
 
 // MayHaveRows reports whether a table exists, and is not known to be empty.

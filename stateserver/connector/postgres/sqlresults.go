@@ -28,12 +28,15 @@ type result struct {
 	numbered bool
 	// `surrogate` is the name of the extra key column, or empty.
 	surrogate string
+	// `former` is as in the plan.
+	former []*planv1.FormerColumns
 }
 
 func resultsOf(gate *planv1.Gate) (all []*result, _ error) {
 	for _, planned := range gate.GetResults() {
 		r := &result{name: QualifiedName(planned.Schema, planned.Name), schema: planned.Schema, columns: slices.Clone(planned.Columns), owned: planned.Owned}
 		r.planned = r.name
+		r.former = planned.Former
 		r.numbered = planned.Surrogate && !planned.Unique
 		for _, i := range planned.Key {
 			if !planned.Surrogate {
@@ -163,7 +166,12 @@ func (r *result) probeView(ctx context.Context, db *connection, job string) erro
 	if !exists {
 		return r.probeCreation(ctx, db, wanted)
 	}
-	if _, err := r.alterations(ctx, db, wanted); err != nil {
+	if len(r.former) > 0 {
+		_, err = r.amendments(ctx, db, wanted, r.former[len(r.former)-1].Dropped)
+	} else {
+		_, err = r.alterations(ctx, db, wanted)
+	}
+	if err != nil {
 		return err
 	}
 	return expect(ctx, db, publish.Problemf("the user does not own the view's table; run: ALTER TABLE %s OWNER TO %s;", r.name, quote(db.user)),

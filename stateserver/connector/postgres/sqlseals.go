@@ -126,7 +126,7 @@ func (s seal) breach(now seal, r *result) string {
 	}
 	for _, c := range r.columns {
 		was, is := s.Columns[truncated(c.Name)], now.Columns[truncated(c.Name)]
-		if was.Number != is.Number || rewritten && was.Version != is.Version {
+		if isNew := was.Number == 0; !isNew && (was.Number != is.Number || rewritten && was.Version != is.Version) {
 			return fmt.Sprintf("its column %q was replaced or rewritten", c.Name)
 		}
 	}
@@ -142,6 +142,8 @@ type sealing struct {
 	doubts []string
 	// `first` marks the results whose first release the commit has.
 	first []bool
+	// `amended` is set if the commit has changed the columns of a view and kept its rows.
+	amended bool
 }
 
 // renew notes a first release, which ends all earlier doubts.
@@ -216,7 +218,7 @@ func (s *sealing) finish(ctx context.Context) (err error) {
 		return nil
 	}
 	now := s.found
-	if slices.Contains(s.first, true) || slices.ContainsFunc(now, func(i inspection) bool { return i.exposed() || i.Unlogged }) {
+	if s.amended || slices.Contains(s.first, true) || slices.ContainsFunc(now, func(i inspection) bool { return i.exposed() || i.Unlogged }) {
 		if err := s.guardViews(ctx); err != nil {
 			return err
 		}

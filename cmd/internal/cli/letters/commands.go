@@ -39,7 +39,13 @@ func (a *Commands) withLetters(cmd *cobra.Command, o *deadletters.Options, run f
 	cmd.Flags().StringVar(&o.Operator, "operator", "", "only the letters of the operator with this `uid`")
 	cmd.Flags().StringVar(&o.Topic, "topic", "", "only the letters in this dead-letter `topic`")
 	config := cmd.Flags().String("kafka-config", "", "a `file` with bootstrap.servers and the TLS and SASL properties for Kafka, as NAME=VALUE lines")
+	local := cmd.Flags().Bool("local", false, "the job is a SQL script that another command runs with --local in this directory")
 	cmd.RunE = a.DoJob(func(ctx context.Context, args []string) (err error) {
+		if *local {
+			if err := a.FindLocalSQL(args[0]); err != nil {
+				return err
+			}
+		}
 		if o.Properties, err = readProperties(*config); err != nil {
 			return err
 		}

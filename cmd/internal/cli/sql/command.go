@@ -27,7 +27,7 @@ type command struct {
 	*core.App
 	text, name, database, password, savepoint, metrics string
 	parallelism                                        int
-	local, rebuild, remove, acceptLoss                 bool
+	local, rebuild, remove, acceptLoss, keepHistory    bool
 	settings, dataRoots                                []string
 
 	// `private` is the node of --local. leavesNothing is set while it has nothing to continue or to clean up.
@@ -46,8 +46,9 @@ script is one job, which the nodes run themselves.
 CREATE MATERIALIZED VIEW creates an ordinary table in the database of --database, and keeps
 it equal to its query. INSERT keeps another table, a topic or a directory current. The command
 returns once the job is submitted, and waits for a job whose input ends. The same script
-continues its job, and a changed query needs --rebuild. DROP MATERIALIZED VIEW removes the
-table, its job and its replication slot.
+continues its job. A changed query needs --rebuild, unless its topic has lost older records:
+then it keeps its rows, and applies from the next record on. DROP MATERIALIZED VIEW removes
+the table, its job and its replication slot.
 
 A bare SELECT prints its result, or its changes until it is interrupted, and leaves nothing.
 EXPLAIN shows the operators of a statement, and runs nothing.
@@ -66,6 +67,7 @@ may use the files below the current directory. The password comes from the URL, 
 	flags.StringVar(&c.database, "database", "", "`URL` of the PostgreSQL database in which names resolve")
 	flags.StringVar(&c.name, "name", "", "`name` of the job (default: its first view or target)")
 	flags.BoolVar(&c.acceptLoss, "accept-loss", false, "replace results even if their topics have lost older records")
+	flags.BoolVar(&c.keepHistory, "keep-history", false, "apply a changed query from the next record on, and keep the results so far")
 	flags.BoolVar(&c.remove, "remove", false, "end the job of --name, and drop its state and its replication slot, but not its results")
 	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
 	core.DataRootFlag(cmd, &c.dataRoots)
@@ -101,6 +103,8 @@ func (c *command) request(args []string, stdin io.Reader) (_ *holdfastv1.SubmitS
 		return nil, exit.Errorf(exit.Usage, "give the script either as FILE or with -c")
 	case len(c.dataRoots) > 0 && !c.local:
 		return nil, exit.Errorf(exit.Usage, "--data-root needs --local; on a cluster, set connector.allowed-roots on the nodes")
+	case c.keepHistory && (c.rebuild || c.acceptLoss):
+		return nil, exit.Errorf(exit.Usage, "--keep-history keeps the results, and --rebuild and --accept-loss replace them; use only one of them")
 	case c.rebuild && c.savepoint != "":
 		return nil, exit.Errorf(exit.Usage, "--rebuild starts without state and --from-savepoint starts with state; use only one of them")
 	}
@@ -147,6 +151,9 @@ func (c *command) jobSettings() (map[string]string, error) {
 	}
 	if c.parallelism != 0 {
 		all["parallelism.default"] = strconv.Itoa(c.parallelism)
+	}
+	if c.keepHistory {
+		all["execution.state-recovery.keep-history"] = "true"
 	}
 	if c.savepoint != "" {
 		all["execution.state-recovery.path"] = snapshots.URL(c.savepoint)

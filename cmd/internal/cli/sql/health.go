@@ -44,7 +44,7 @@ not repair it. Add --current to check the views too.`,
 func (c *command) checkHealth(ctx context.Context, current bool) error {
 	err := c.findServed(false)
 	if err == nil && c.local {
-		err = findPrivateNode(c.App, c.name)
+		err = c.FindLocalSQL(c.name)
 	}
 	if err != nil {
 		return err

@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
-	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -67,27 +66,13 @@ compared.`,
 			return exit.Errorf(exit.Usage, "--limit must be from 1 to %d, got %d", mostShown, *limit)
 		}
 		if *local {
-			if err := findPrivateNode(app, args[0]); err != nil {
+			if err := app.FindLocalSQL(args[0]); err != nil {
 				return err
 			}
 		}
 		return verify(ctx, app, &holdfastv1.VerifySqlRequest{Job: args[0], MaxRows: uint32(*limit)})
 	})
 	return cmd
-}
-
-// findPrivateNode directs the command's calls to the node on which `holdfast sql --local` runs a job.
-func findPrivateNode(app *core.App, job string) error {
-	if app.Addresses != "" {
-		return exit.Errorf(exit.Usage, "--local cannot be combined with --address")
-	}
-	dir := core.PrivateDir("sql-" + job)
-	private, err := nodes.Open(dir)
-	if err != nil || !slices.ContainsFunc(private.Nodes(), nodes.Node.Running) {
-		return exit.Errorf(exit.NotFound, "no `holdfast sql --local` is running the job %q in this directory", job)
-	}
-	_, err = app.OpenLocal(dir)
-	return err
 }
 
 func verify(ctx context.Context, app *core.App, r *holdfastv1.VerifySqlRequest) error {

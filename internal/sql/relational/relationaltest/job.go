@@ -24,6 +24,8 @@ type Job struct {
 	Now time.Time
 	// IgnoresFuture keeps records that are later than Now from moving event time.
 	IgnoresFuture bool
+	// Loading is the reason with which topics hold the gates, or empty.
+	Loading string
 	// FirstLate describes the first late row.
 	FirstLate string
 	// NullTime is the last message about a null event time.

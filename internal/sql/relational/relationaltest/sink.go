@@ -40,7 +40,7 @@ func (j *Job) write(operator int, key, record []byte) error {
 		return nil
 	}
 	var r tuple.Record
-	if err := r.Decode(record); err != nil || r.Op >= tuple.Open {
+	if err := r.Decode(record); err != nil || r.Op >= tuple.Reshape {
 		return err
 	}
 	id := j.tableName(operator, r.Table)

@@ -101,7 +101,7 @@ func (s *subtask) MakeRoom() error { return nil }
 func (s *subtask) BufferBytes() int { return s.job.bufferBytes }
 
 // Loading implements relational.Host.
-func (s *subtask) Loading() string { return "" }
+func (s *subtask) Loading() string { return s.job.Loading }
 
 // Metadata implements relational.Host.
 func (s *subtask) Metadata() relational.Metadata { return s.job.Metadata }

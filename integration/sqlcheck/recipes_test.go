@@ -1,0 +1,64 @@
+package sqlcheck_test
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/integration/sqlcheck"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
+)
+
+func TestRecipes_OverATopicEqualPostgreSQL(t *testing.T) {
+	d := startDatabase(t)
+	d.reset(timedSchema, "a")
+	const counts = "WITH c AS (SELECT date_trunc('minute', at) m, count(*) n FROM a GROUP BY 1) "
+	const gaps = counts + `SELECT 0 k, CASE WHEN g = m THEN n ELSE 0 END v, g at
+		FROM (SELECT *, lag(m) OVER (ORDER BY m) previous FROM c) x, generate_series(coalesce(previous + '1 min', m), m, '1 min') g`
+	const firstOfWindow = "SELECT DISTINCT ON (k, date_bin('5 min', at, 'epoch')) k, v, at FROM a ORDER BY k, date_bin('5 min', at, 'epoch'), at"
+	const firstAfterPause = "SELECT k, v, at FROM (SELECT *, count(*) OVER (PARTITION BY k ORDER BY at RANGE '2 min' PRECEDING) FROM a) x WHERE count = 1"
+	var all []*comparison
+	for i, query := range []string{
+		gaps, firstOfWindow, firstAfterPause,
+		counts + "SELECT g, coalesce(n, 0) FROM generate_series((SELECT min(m) FROM c), (SELECT max(m) FROM c), '1 min') g LEFT JOIN c ON m = g",
+		counts + "SELECT g, coalesce(n, 0) FROM (SELECT min(m), max(m) FROM c) r, generate_series(min, max, '1 min') g LEFT JOIN c ON m = g",
+		"SELECT g, count(id) FROM generate_series(timestamptz '2024-01-01', '2024-01-01 00:20', '1 min') g LEFT JOIN a ON date_trunc('minute', at) = g GROUP BY 1",
+	} {
+		all = append(all, d.compare(uint64(i), timedTopics+asView(query), query))
+	}
+	for _, ids := range []string{"1, 4", "5, 8", "9, 12"} {
+		d.run("INSERT INTO a SELECT i, i % 2, i, timestamptz '2024-01-01' + i * i * interval '7 s' FROM generate_series(" + ids + ") i")
+		changes := d.changes()
+		for _, c := range all {
+			if c.job != nil {
+				c.report(ids, cmp.Or(c.feed(changes), c.checkUnlessLate(&sqlcheck.Timed{})))
+			}
+		}
+	}
+	for _, query := range []string{gaps, firstOfWindow, firstAfterPause} {
+		if explained := plan.Explain(d.planOverTopics("INSERT INTO appended " + query)); strings.Contains(explained, "unbounded") {
+			t.Errorf("%s has unbounded state:\n%s", query, explained)
+		}
+	}
+	d.keywordsAreLabels()
+}
+
+func (d *database) keywordsAreLabels() {
+	var items []string
+	for _, row := range d.run("SELECT word FROM pg_get_keywords() WHERE barelabel").Rows {
+		word := string(row[0])
+		items = append(items, "max(at) "+strings.ToUpper(word))
+		for _, query := range []string{"SELECT 1 W", "SELECT at W FROM a", "SELECT * FROM (SELECT 'é' W) x", "SELECT 1 W UNION SELECT 2 W ORDER BY 1"} {
+			if _, _, err := plan.Outline(strings.ReplaceAll(query, "W", word)); err != nil {
+				d.t.Errorf("the label %s in %s: %v", word, query, err)
+			}
+		}
+	}
+	query := "SELECT " + strings.Join(items, ", ") + " FROM a at GROUP BY k, at.at, at"
+	d.compare(1, timedTopics+asView(query), query)
+	for _, query := range []string{"SELECT 1, and FROM a", "SELECT 1 at FROM a or", "SELECT 1 FROM a WHERE true AND", "SELECT 1 day"} {
+		if _, _, err := plan.Outline(query); err == nil {
+			d.t.Errorf("%s is accepted, want a syntax error", query)
+		}
+	}
+}

@@ -1,0 +1,59 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+	"github.com/holdfast-io/holdfast/stateserver/publish"
+)
+
+// amendView gives the table of a view the columns of its amended query, and keeps all rows (rule Q112 of internal/sql/DESIGN.md).
+func (c *sqlCommit) amendView(ctx context.Context, record *tuple.Record) error {
+	r, db := c.to.results[record.Table], c.to.db
+	c.to.writing = r
+	c.seals.amended = true
+	if !c.views[r.planned].exists {
+		return r.lostProblem()
+	}
+	var dropped []string
+	for _, name := range record.Old {
+		dropped = append(dropped, string(name.Text))
+	}
+	wanted, err := r.definitions(ctx, db)
+	if err != nil {
+		return err
+	}
+	actions, err := r.amendments(ctx, db, wanted, dropped)
+	if err == nil && len(actions) > 0 {
+		err = db.alter(ctx, "ALTER TABLE "+r.name+" "+strings.Join(actions, ", "))
+	}
+	if hasCode(err, lockNotAvailable) {
+		return &publish.Problem{Transient: true, Message: fmt.Sprintf("the columns of %s change once the transactions that use it have ended", r.name)}
+	}
+	return err
+}
+
+// `amendments` returns the actions of ALTER TABLE that drop some columns of a view's table, and add the wanted ones that it then lacks.
+func (r *result) amendments(ctx context.Context, db *connection, wanted []definition, dropped []string) (actions []string, _ error) {
+	stored := db.query(ctx, storedQuery, r.name)
+	var kept []string
+	for _, row := range stored.Rows {
+		switch name := string(row[0]); {
+		case !slices.Contains(dropped, name):
+			kept = append(kept, name)
+		case row[3] != nil:
+			return nil, publish.Problemf("the new query drops the column %q of %s, but %s depends on that column; drop that object first", name, r.name, row[3])
+		default:
+			actions = append(actions, "DROP COLUMN "+quote(name))
+		}
+	}
+	for _, c := range wanted {
+		if !slices.Contains(kept, truncated(c.name)) {
+			actions = append(actions, "ADD COLUMN "+quote(c.name)+" "+c.typ)
+		}
+	}
+	return actions, stored.Err
+}
