@@ -97,7 +97,7 @@ func (c *Converter) Normalizer(t *Type) Normalizer {
 			return dst, ErrNull
 		case v.IsNull():
 			return append(dst, "null"...), nil
-		case t.Inferred && t.Kind.Numeric() && v.IsText() && looksLikeCode(c.bare(v)):
+		case t.Inferred && t.Kind.Numeric() && v.IsText() && looksLikeCode(c.bare(v), t.Kind):
 			return dst, errCode
 		case nested != nil:
 			return nested(dst, v)
@@ -149,7 +149,7 @@ func (c *Converter) RowNormalizer(columns Columns) Normalizer {
 		values, err := binder.Bind(row)
 		dst = append(dst, '{')
 		for i, v := range values {
-			if v == nil && !columns[i].Type.NotNull {
+			if t := &columns[i].Type; v == nil && !t.NotNull || t.Unread {
 				continue
 			}
 			if dst, err = fields[i](append(dst, binder.labels[i]...), v); err != nil {

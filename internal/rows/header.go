@@ -85,6 +85,15 @@ func (s *FileSettings) SetRowType(fields Columns) {
 	}
 }
 
+// Declare adds the other columns of a table to Columns, as unread ones. `all` has the table's columns in order.
+func (s *FileSettings) Declare(all Columns) {
+	read := s.Columns.Names()
+	s.Columns = slices.Clone(all)
+	for i, c := range all {
+		s.Columns[i].Type.Unread = !slices.Contains(read, c.Name)
+	}
+}
+
 // SourceConverter returns a new Converter for the values in a file. It matches the names of nested fields as Match does.
 func (s FileSettings) SourceConverter() *Converter {
 	return &Converter{Zone: s.Zone, IgnoreUnknown: true, FoldNames: true}
@@ -108,7 +117,7 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 		if found == nil {
 			found = folded[Fold(name)]
 		}
-		if len(found) > 1 {
+		if len(found) > 1 && !s.Columns[i].Type.Unread {
 			return nil, errBothNamed(found[0], found[1], name)
 		}
 		indexes[i] = -1
@@ -128,7 +137,7 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 		return nil, Mismatched("the file has none of the columns %s", strings.Join(declared, ", "))
 	}
 	for i, c := range s.Columns {
-		if indexes[i] >= 0 {
+		if indexes[i] >= 0 || c.Type.Unread {
 			continue
 		}
 		if c.Type.NotNull {
@@ -146,7 +155,12 @@ type Absence string
 
 // Absence takes the result of Match. A column may be misnamed if the file lacks it while others of the file's columns are not read.
 func (s FileSettings) Absence(indexes []int, names []string) Absence {
-	absent := slices.Index(indexes, -1)
+	absent := -1
+	for i, index := range slices.Backward(indexes) {
+		if index < 0 && !s.Columns[i].Type.Unread {
+			absent = i
+		}
+	}
 	read := len(slices.DeleteFunc(slices.Clone(indexes), func(i int) bool { return i < 0 }))
 	if absent < 0 || read == len(names) || s.UnknownFields == "ignore" {
 		return ""

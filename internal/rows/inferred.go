@@ -12,11 +12,12 @@ func (s *FileSettings) MarkInferred(column string) {
 	}
 }
 
-// looksLikeCode reports whether a number has a plus sign, a leading zero, or the form of 12e4. In a sample, it would make its column text.
-func looksLikeCode(text []byte) bool {
+// looksLikeCode reports whether a number has a plus sign, a leading zero, or, among integers, the form of 12e4. In a sample, it would
+// make its column text.
+func looksLikeCode(text []byte, kind Kind) bool {
 	if at(text, 0) == '-' {
 		text = text[1:]
 	}
 	digits := skipDigits(text, 0)
-	return at(text, 0) == '+' || digits > 1 && text[0] == '0' || at(text, digits)|0x20 == 'e' && isDigit(at(text, digits+1))
+	return at(text, 0) == '+' || digits > 1 && text[0] == '0' || kind != Decimal && at(text, digits)|0x20 == 'e' && isDigit(at(text, digits+1))
 }

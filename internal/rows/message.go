@@ -12,3 +12,13 @@ type SchemaText struct {
 
 // NamedSchema is a schema together with the name that other schemas use to refer to it.
 type NamedSchema struct{ Name, Text string }
+
+// Shape describes the messages of a registered schema.
+type Shape struct {
+	// Language is AVRO, PROTOBUF or JSON.
+	Language string
+	// Type is the type of the decoded messages. A field is NotNull if a writer must give it.
+	Type Type
+	// Open is set if a writer may add fields that the schema does not name.
+	Open bool
+}

@@ -36,6 +36,10 @@ func (s FileSettings) Constants(f File) (all Constants) {
 		} else if declared != nil || p.IfDeclared {
 			continue
 		}
+		if c.Type.Unread {
+			all = append(all, Constant{Name: c.Name})
+			continue
+		}
 		field, err := s.appendPartitionValue(Label(c.Name), p.Text, &c.Type)
 		all = append(all.Without([]string{c.Name}), Constant{c.Name, append(field, ','), InColumn(c.Name, err)})
 	}

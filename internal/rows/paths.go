@@ -1,6 +1,10 @@
 package rows
 
-import "slices"
+import (
+	"bytes"
+	"cmp"
+	"slices"
+)
 
 // Paths finds the fields of nested objects. It matches names as a Binder with FoldNames does, and ignores other fields. The zero value
 // has no columns.
@@ -42,6 +46,30 @@ func (p *Paths) Add(path []string, column int) {
 	p.children[slices.Index(p.names, path[0])].Add(path[1:], column)
 }
 
+// Reserve keeps a column from taking a field that has the exact name of another declared column, even one that is not read.
+// `declared` has the paths of all columns in order, including the added ones. Call Reserve after the last Add.
+func (p *Paths) Reserve(declared [][]string) {
+	read, folded := map[string]*Paths{}, map[string]bool{}
+	for i, name := range p.names {
+		read[name], folded[Fold(name)] = p.children[i], true
+	}
+	below := map[string][][]string{}
+	p.names, p.children = nil, nil
+	for _, path := range declared {
+		if len(path) == 0 || !folded[Fold(path[0])] {
+			continue
+		}
+		if below[path[0]] == nil {
+			p.names = append(p.names, path[0])
+			p.children = append(p.children, cmp.Or(read[path[0]], &Paths{}))
+		}
+		below[path[0]] = append(below[path[0]], path[1:])
+	}
+	for i, child := range p.children {
+		child.Reserve(below[p.names[i]])
+	}
+}
+
 // Find sets each column to its value in the object, or to nil. It has the errors of Binder.Bind.
 func (p *Paths) Find(object []byte, columns []Value) error {
 	clear(columns)
@@ -62,7 +90,7 @@ func (p *Paths) FindInMessage(message []byte, columns []Value) error {
 	case len(message) > 0 && message[0] == 0:
 		return ErrRegistryMessage
 	}
-	return p.Find(QuoteNonFinite(message), columns)
+	return p.Find(QuoteNonFinite(bytes.TrimPrefix(message, []byte("\uFEFF"))), columns)
 }
 
 // ErrRegistryMessage rejects a message that should be JSON, and begins as a Schema Registry's messages do.

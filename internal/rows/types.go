@@ -77,6 +77,8 @@ type Type struct {
 	OptionalZone bool
 	// Inferred is set if the type comes from a sample. A numeric type then rejects text such as 007, which a number would not preserve.
 	Inferred bool
+	// Unread is set for a column that takes part in matching names and in finding a file's layout, but is left out of the rows.
+	Unread bool
 }
 
 // String returns the type in the notation of ParseColumns.

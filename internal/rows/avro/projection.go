@@ -42,7 +42,7 @@ func project(root *node, s rows.FileSettings, file rows.File) (p projection, abs
 	root = root.copy()
 	read := make([]string, len(names))
 	for i, index := range indexes {
-		if index >= 0 {
+		if index >= 0 && !s.Columns[i].Type.Unread {
 			read[index] = s.Columns[i].Name
 			root.children[index] = withText(root.children[index], &s.Columns[i].Type)
 		}

@@ -45,7 +45,7 @@ func (r *reader) takeEmpty(n int) (isRow bool, err error) {
 		e.padding, err = r.restIsEmpty()
 		return false, err
 	}
-	if record := r.Take(n, r.lines); e.needsValue || e.padding || r.convert(record) != nil {
+	if record := r.Take(n, r.lines); e.needsValue || e.padding || !r.isRow(record) {
 		e.skipped++
 		return false, nil
 	}

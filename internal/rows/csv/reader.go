@@ -316,12 +316,15 @@ func (r *reader) convert(record []byte) (err error) {
 		}
 		return rows.Reject("expected %d fields separated by %q, got %d", r.named, r.delimiter, n)
 	}
-	if bytes.Equal(bytes.TrimPrefix(record, []byte("\uFEFF")), r.header) {
+	if r.header != nil && bytes.Equal(bytes.TrimPrefix(record, []byte("\uFEFF")), r.header) {
 		return rows.Reject("the line repeats the header")
 	}
 	row := append(r.row[:0], '{')
 	for i := range r.columns {
 		c := &r.columns[i]
+		if c.Type.Unread {
+			continue
+		}
 		if row, err = r.appendField(append(row, c.label...), c, &r.fields[c.index]); err != nil {
 			if errors.Is(err, rows.ErrNotUTF8) {
 				err = textfile.ErrEncoding
@@ -337,6 +340,14 @@ func (r *reader) convert(record []byte) (err error) {
 		r.row, err = r.constants.AddTo(r.row)
 	}
 	return err
+}
+
+// isRow converts a doubtful line, and reports whether it fits all columns, including the unread ones.
+func (r *reader) isRow(record []byte) bool {
+	return r.convert(record) == nil && !slices.ContainsFunc(r.columns, func(c column) bool {
+		_, err := r.appendField(nil, &c, &r.fields[c.index])
+		return err != nil
+	})
 }
 
 func (r *reader) appendField(dst []byte, c *column, f *field) ([]byte, error) {

@@ -52,5 +52,5 @@ func (r *reader) couldBeRow(line record, text []byte) bool {
 	for textfile.LooksNumeric(line.cells[0]) && len(r.fields) < r.named {
 		r.fields = append(r.fields, field{})
 	}
-	return r.convert(text) == nil
+	return r.isRow(text)
 }

@@ -24,12 +24,7 @@ type writer struct {
 
 // NewWriter implements rows.FileFormat. Without declared columns, the fields of the first row become the file's columns.
 func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
-	w := &writer{Format: f, converter: f.Converter(), omit: omit}
-	// Quote any field that contains a character that a delimiter-detecting reader could mistake for the delimiter.
-	for _, c := range []byte{f.delimiter(), byte(f.Quote), '\r', '\n', ';', '\t', '|'} {
-		w.needsQuotes[c] = true
-	}
-	w.needsQuotes[','] = w.needsQuotes[','] || f.Write.EscapeFormulas
+	w := f.newWriter(omit)
 	var header []byte
 	if f.Columns != nil {
 		header = w.start(nil, f.Columns)
@@ -38,6 +33,16 @@ func (f *Format) NewWriter(out io.Writer, omit ...string) (rows.Writer, error) {
 		}
 	}
 	return f.Write.NewWriter(out, w.converter, header, w.appendRow), nil
+}
+
+func (f *Format) newWriter(omit []string) *writer {
+	w := &writer{Format: f, converter: f.Converter(), omit: omit}
+	// Quote any field that contains a character that a delimiter-detecting reader could mistake for the delimiter.
+	for _, c := range []byte{f.delimiter(), byte(f.Quote), '\r', '\n', ';', '\t', '|'} {
+		w.needsQuotes[c] = true
+	}
+	w.needsQuotes[','] = w.needsQuotes[','] || f.Write.EscapeFormulas
+	return w
 }
 
 // `start` sets the columns and appends the header.

@@ -36,12 +36,16 @@ func (refs references) Load(location string) (any, error) {
 	return jsonschema.UnmarshalJSON(strings.NewReader(best.Text))
 }
 
-// Encoder returns a function that validates a row and copies the row.
-func Encoder(s rows.SchemaText, c *rows.Converter) (rows.Transcoder, error) {
+func compile(s rows.SchemaText) (*jsonschema.Schema, error) {
 	compiler := jsonschema.NewCompiler()
 	compiler.DefaultDraft(jsonschema.Draft7)
 	compiler.UseLoader(append(references{{Name: root, Text: s.Text}}, s.References...))
-	schema, err := compiler.Compile(root)
+	return compiler.Compile(root)
+}
+
+// Encoder returns a function that validates a row and copies the row.
+func Encoder(s rows.SchemaText, c *rows.Converter) (rows.Transcoder, error) {
+	schema, err := compile(s)
 	if err != nil {
 		return nil, err
 	}

@@ -31,7 +31,7 @@ func (r *jsonReader) absentField(fields rows.Columns) (kind, text string) {
 		if len(alike) == 0 && field.Type.NotNull {
 			alike = others[:min(len(others), mostNamesShown)]
 		}
-		if !found[i] && !given && len(alike) > 0 {
+		if !found[i] && !given && !field.Type.Unread && len(alike) > 0 {
 			return "absent-field", fmt.Sprintf("the first objects have no field %q, but they have %.40q; if you mean one of those, correct the name", field.Name, alike)
 		}
 	}

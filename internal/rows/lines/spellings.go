@@ -130,7 +130,7 @@ func (s *spellings) respell(object []byte) ([]byte, error) {
 }
 
 func (s *spellings) value(c *rows.Column, v rows.Value) (rows.Value, error) {
-	if c == nil || !v.IsText() {
+	if c == nil || c.Type.Unread || !v.IsText() {
 		return v, nil
 	}
 	kind := c.Type.Kind

@@ -12,18 +12,23 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/rows/csv"
+	"github.com/holdfast-io/holdfast/internal/rows/lines"
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
 	"github.com/holdfast-io/holdfast/internal/settings"
 )
 
 // Settings are the properties of sources and sinks.
 type Settings struct {
-	Format    string `key:"format" required:"true" choices:"json,registry,avro-confluent,protobuf-confluent,json-confluent,debezium-json,debezium-registry,debezium-avro-confluent" doc:"The format of the values."`
+	Format    string `key:"format" required:"true" choices:"json,registry,avro-confluent,protobuf-confluent,json-confluent,debezium-json,debezium-registry,debezium-avro-confluent,connect-json,csv,raw" doc:"The format of the values. The format csv needs columns."`
 	KeyFormat string `key:"key.format" choices:"raw,json,registry" doc:"The format of the keys. By default they stay bytes, but with Debezium they are encoded like the values."`
 	Schema    string `key:"registry.schema" doc:"For a source, an Avro schema to which messages are resolved. For a sink, the schema of the values, instead of the subject's newest."`
 	rows.Settings
 
 	registry registry.Settings
+	// `csv` or `json` is set if messages are converted like the records of a file.
+	csv  *csv.Format
+	json *lines.JSON
 }
 
 // The formats for keys, and for values that have no envelope.
@@ -31,7 +36,11 @@ const (
 	raw         = "raw"
 	plainJSON   = "json"
 	viaRegistry = "registry"
+	delimited   = "csv"
 )
+
+// connectJSON is the format of Kafka Connect's JsonConverter, whose messages have a schema and a payload.
+const connectJSON = "connect-json"
 
 var schemaTypes = map[string]string{"avro-confluent": registry.Avro, "protobuf-confluent": registry.Protobuf, "json-confluent": registry.JSON}
 
@@ -43,7 +52,7 @@ func Split(properties map[string]string) (format, kafka map[string]string) {
 	keys := settings.Describe(Source{}, Sink{})
 	format, kafka = map[string]string{}, map[string]string{}
 	for name, value := range properties {
-		if slices.ContainsFunc(keys, func(k settings.Key) bool { return k.Name == name }) || name == "columns" ||
+		if slices.ContainsFunc(keys, func(k settings.Key) bool { return k.Name == name }) || isFileProperty(name) ||
 			strings.HasPrefix(name, "registry.") || strings.HasPrefix(name, "debezium") || strings.Contains(name, "-confluent.") {
 			format[name] = value
 		} else {
@@ -67,7 +76,7 @@ func (s *Settings) fill(properties map[string]string, whole any) error {
 	switch {
 	case len(s.Schema) > rows.MaxSchema:
 		return errors.New("registry.schema is larger than 1 MiB")
-	case s.Schema != "" && s.valueFormat() == plainJSON:
+	case s.Schema != "" && s.valueFormat() != viaRegistry:
 		return fmt.Errorf("the format %s has no registry.schema property", s.Format)
 	case s.valueFormat() == viaRegistry || s.KeyFormat == viaRegistry:
 		return settings.Fill(properties, whole, &s.registry)
@@ -78,8 +87,11 @@ func (s *Settings) fill(properties map[string]string, whole any) error {
 func (s *Settings) isDebezium() bool { return strings.HasPrefix(s.Format, "debezium-") }
 
 func (s *Settings) valueFormat() string {
-	if strings.TrimPrefix(s.Format, "debezium-") == plainJSON {
+	switch s.Format {
+	case plainJSON, "debezium-json", connectJSON:
 		return plainJSON
+	case delimited, raw:
+		return s.Format
 	}
 	return viaRegistry
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/avro"
+	"github.com/holdfast-io/holdfast/internal/rows/csv"
 	"github.com/holdfast-io/holdfast/internal/rows/jsonschema"
 	"github.com/holdfast-io/holdfast/internal/rows/protobuf"
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
@@ -49,11 +50,15 @@ type slot struct {
 // ForSink validates the format's part of a sink's properties, without any I/O.
 func ForSink(properties map[string]string, topics []string) (*Sink, error) {
 	s := &Sink{}
+	properties, err := s.takeFileProperties(properties, sinkFileProperties)
+	if err != nil {
+		return nil, err
+	}
 	if err := s.fill(properties, s); err != nil {
 		return nil, err
 	}
 	switch {
-	case s.isDebezium():
+	case s.isDebezium() || s.Format == connectJSON:
 		return nil, fmt.Errorf("the format %s is only for sources", s.Format)
 	case s.DeadLetters != "" && slices.Contains(topics, s.DeadLetters):
 		return nil, errors.New("dead-letter.topic must not be one of the sink's topics")
@@ -102,11 +107,12 @@ func (s *Sink) assignIDs() error {
 type Schemas struct {
 	settings rows.Settings
 	slots    []slot
+	csv      *csv.Format
 }
 
 // Fetch retrieves or registers the schemas, and checks that the schemas can be used.
 func (s *Sink) Fetch(ctx context.Context, env registry.Env) (_ *Schemas, err error) {
-	schemas := &Schemas{s.Settings.Settings, slices.Clone(s.slots)}
+	schemas := &Schemas{s.Settings.Settings, slices.Clone(s.slots), s.csv}
 	for i := range schemas.slots {
 		if slot := &schemas.slots[i]; slot.format == viaRegistry {
 			if slot.fetched, err = s.fetch(ctx, s.registry.Client(env), slot); err != nil {
@@ -176,15 +182,18 @@ func (s *Schemas) IDs() string {
 // Encoder encodes rows for one goroutine. It does no I/O.
 type Encoder struct {
 	converter  *rows.Converter
-	slots      []rows.Transcoder // nil for raw keys
+	slots      []rows.Transcoder // nil for raw bytes
 	key, value []byte
 }
 
 // NewEncoder returns an Encoder.
 func (s *Schemas) NewEncoder() *Encoder {
 	e := &Encoder{converter: s.settings.Converter(), slots: make([]rows.Transcoder, len(s.slots))}
+	e.converter.FoldNames = !e.converter.IgnoreUnknown // a sink that ignores unknown fields keeps dropping other spellings
 	for i, slot := range s.slots {
 		switch slot.format {
+		case delimited:
+			e.slots[i] = s.csv.MessageEncoder(e.converter)
 		case plainJSON:
 			e.slots[i] = copyJSON()
 		case viaRegistry:
@@ -210,7 +219,7 @@ func (e *Encoder) Encode(topic int, key, value []byte) (_, _ []byte, err error) 
 		}
 		key = e.key
 	}
-	if value != nil {
+	if value != nil && e.slots[2*topic] != nil {
 		e.value, err = e.slots[2*topic](e.value[:0], value)
 		value = e.value
 	}

@@ -32,6 +32,9 @@ type SourceSettings struct {
 // ForSource validates the format's part of a source's properties, without any I/O.
 func ForSource(properties map[string]string) (s *Source, err error) {
 	s = &Source{}
+	if properties, err = s.takeFileProperties(properties, sourceFileProperties); err != nil {
+		return nil, err
+	}
 	if err := s.fill(properties, s); err != nil {
 		return nil, err
 	}
@@ -77,6 +80,12 @@ func (s *Source) NewDecoder(env registry.Env) *Decoder {
 		connect = d.unwrapper.Logical
 	}
 	d.key, d.value = s.part(s.KeyFormat, "-key", env, connect), s.part(s.valueFormat(), "-value", env, connect)
+	switch {
+	case s.csv != nil:
+		d.value.plain = s.csv.MessageDecoder()
+	case s.json != nil:
+		d.value.plain = s.json.MessageDecoder()
+	}
 	if c := d.value.schemas; c != nil {
 		c.only, c.reader = s.schemaType(), s.reader
 		if s.reader != nil {
@@ -110,6 +119,8 @@ func (s *Source) part(format, suffix string, env registry.Env, connect avro.Conn
 		return part{schemas: &schemaCache{client: s.registry.Client(env), suffix: suffix, connect: connect, entries: map[schemaID]*entry{}}}
 	case format == raw:
 		return part{}
+	case s.Format == connectJSON:
+		return part{plain: debezium.JSONDecoder(s.Logical)}
 	case s.isDebezium():
 		return part{plain: debezium.JSONDecoder(connect)}
 	}

@@ -157,7 +157,7 @@ func (r *reader) project(root *node, s rows.FileSettings) (members []member, err
 	indexes, err := s.Match(root.names())
 	r.Absence = s.Absence(indexes, root.names())
 	for i, index := range indexes {
-		if c := &s.Columns[i]; index >= 0 {
+		if c := &s.Columns[i]; index >= 0 && !c.Type.Unread {
 			markText(root.children[index], &c.Type)
 			members = append(members, member{c.Name, rows.Label(c.Name), converted(r.field(root.children[index]), r.converter.Normalizer(&c.Type))})
 		}
