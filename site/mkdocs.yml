@@ -105,6 +105,7 @@ nav:
           - docs/reference/sql-changes.md
           - docs/reference/sql-independent-views.md
           - docs/reference/sql-modes.md
+          - docs/reference/sql-records.md
           - docs/reference/sql-operation.md
           - docs/reference/sql-functions.md
           - docs/reference/sql-delegation.md

@@ -140,7 +140,10 @@ func (x *expansion) storedPlan(d *declared) (*stored, error) {
 }
 
 func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
-	script, err := plan.Compile(ctx, plan.Request{Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program})
+	earlier, _ := readQuery(x.continued, d.Uid) // a damaged plan has no defaults to keep
+	script, err := plan.Compile(ctx, plan.Request{
+		Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program, FormerEdition: x.keepsFormerEdition() || earlier.hasFormerEdition(),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -34,6 +34,8 @@ type submission struct {
 	before  *stored
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
+	// formerEdition is set if the job, or its savepoint, has topics or files with the defaults of release 0.4.0.
+	formerEdition bool
 	// `grafts` is set if the new plan continues a part of the current one. `added` then has the plan of each new view of a script.
 	grafts bool
 	added  []*stored
@@ -84,6 +86,7 @@ func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlReques
 	if err != nil && !r.GetRebuild() && !r.GetRemove() {
 		return nil, refuse(err, "")
 	}
+	x.formerEdition = found.hasFormerEdition()
 	if found != nil && !x.startsAfresh(found) {
 		x.before = found
 	}
@@ -133,6 +136,7 @@ func (x *submission) run(ctx context.Context) error {
 	case isSame:
 		return x.submit(ctx, earlier, earlier)
 	}
+	x.formerEdition = x.formerEdition || earlier.hasFormerEdition()
 	next, err := x.compile(ctx)
 	if next == nil {
 		return err
@@ -146,6 +150,7 @@ func (x *submission) run(ctx context.Context) error {
 func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
 	return plan.Request{
 		Text: r.GetText(), Job: x.response.Name, Database: r.GetDatabase(), Directory: r.GetDirectory(), Catalog: x.catalog, Mode: r.GetSettings()[bind.ModeSetting],
+		FormerEdition: x.keepsFormerEdition(),
 	}
 }
 

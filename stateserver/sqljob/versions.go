@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -28,6 +29,13 @@ func (x *submission) checkVersion(p *planv1.Plan) error {
 }
 
 func needsLaterNodes(p *planv1.Plan) (needs bool) {
+	p = proto.CloneOf(p)
+	for _, o := range p.GetOperators() {
+		needs = needs || needsLaterRecords(o)
+		if s := o.GetSource(); s != nil {
+			s.Declaration = nil // without it, a node reads as it always has
+		}
+	}
 	_ = protorange.Range(p.ProtoReflect(), func(path protopath.Values) error { // the visitor returns no error
 		last := path.Index(-1)
 		if field := last.Step.FieldDescriptor(); field != nil {

@@ -22,10 +22,10 @@ CREATE FOREIGN TABLE f (n int«→, m int») SERVER bus OPTIONS (topic 'f'«, co
 CREATE FOREIGN TABLE f (n int«→, _holdfast_weight bigint») SERVER bus OPTIONS (topic 'f'«, changelog 'true'→»); TABLE f -- _holdfast_weight;
 CREATE FOREIGN TABLE f (n int«→ PRIMARY KEY») SERVER bus OPTIONS (topic 'f'«, key 'n'→»); TABLE f -- PRIMARY KEY;
 CREATE FOREIGN TABLE f (n int« PRIMARY KEY→») SERVER disk OPTIONS (path 'f', format 'csv'); SELECT «→DISTINCT ON (n) »n FROM f -- DISTINCT ON;
-CREATE FOREIGN TABLE f (n int, m int« GENERATED ALWAYS AS (-n) STORED→») SERVER bus OPTIONS (topic 'f'); INSERT INTO f SELECT id«→, -id» FROM events -- compute the column;
+CREATE FOREIGN TABLE f (n int, m int« GENERATED ALWAYS AS (-n) STORED→») SERVER bus OPTIONS (topic 'f'); INSERT INTO f SELECT id, -id FROM events -- compute the column;
 CREATE FOREIGN TABLE f (n int, m int) SERVER bus OPTIONS (topic 'f'); INSERT INTO f SELECT id«→, NULL» FROM events -- select NULL;
 CREATE FOREIGN TABLE f (n int«, m bigint OPTIONS (metadata 'offset')→») SERVER bus OPTIONS (topic 'f'); INSERT INTO f SELECT id«, 1→» FROM events -- without that column;
-CREATE FOREIGN TABLE f («n int OPTIONS (field 'm')→m int») SERVER bus OPTIONS (topic 'f'); INSERT INTO f SELECT id FROM events -- name the column;
+CREATE FOREIGN TABLE f («n int OPTIONS (field 'm')→m int») SERVER bus OPTIONS (topic 'f', format 'csv'); INSERT INTO f SELECT id FROM events -- name the column;
 CREATE FOREIGN TABLE f (n int PRIMARY KEY) SERVER bus OPTIONS (topic 'f', format '«debezium-→»json'); INSERT INTO f SELECT id FROM a -- format json;
 CREATE FOREIGN TABLE f (n int«→ PRIMARY KEY») SERVER bus OPTIONS (topic 'f'); INSERT INTO f SELECT id FROM a -- PRIMARY KEY;
 CREATE FOREIGN TABLE f (n int) SERVER disk OPTIONS (path 'f', format 'csv'«→, changelog 'true'»); INSERT INTO f SELECT id FROM a -- changelog;

@@ -95,7 +95,7 @@ func (t *task) Loading() string {
 // Metadata implements relational.Host.
 func (t *task) Metadata() relational.Metadata {
 	r := t.run.Record(t.current)
-	return relational.Metadata{TimestampMillis: r.TimestampMillis, Partition: int64(r.Partition), Offset: r.Offset}
+	return relational.Metadata{TimestampMillis: r.TimestampMillis, Partition: int64(r.Partition), Offset: r.Offset, Topic: r.Topic}
 }
 
 // Skipped implements relational.Host.

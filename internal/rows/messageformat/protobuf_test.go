@@ -36,7 +36,7 @@ func TestProtobuf_InBothDirections(t *testing.T) {
 		"clock":{"hours":1,"minutes":30,"nanos":500000000},"amount":{"value":"+x4=","precision":4,"scale":2},"parent":{}}`})
 	expect(t, encode(e, `{"cash":true,"card":1}`), "rejected", "oneof payment")
 	expect(t, encode(e, `{"parent":{"card":-1}}`), "rejected: column parent.card")
-	expect(t, encode(e, `{"serialNumber":1}`), "mismatch", "did you mean serial_number")
+	expect(t, encode(e, `{"serial_numbr":1}`), "mismatch", "did you mean serial_number")
 }
 
 func TestProtobuf_FollowsReferences(t *testing.T) {

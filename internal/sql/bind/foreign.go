@@ -63,7 +63,13 @@ func (b *binder) createForeignTable(s *ast.CreateForeignTableStmt) error {
 		return err
 	}
 	b.tables[name] = t
+	if err := b.declareFromSchema(t, s.BaseStmt.TableElts); err != nil {
+		return err
+	}
 	if err := b.declareElements(t, s.BaseStmt.TableElts, v.Location); err != nil {
+		return err
+	}
+	if err := b.declareKeyFromSchema(t); err != nil {
 		return err
 	}
 	return b.declareGenerated(t, s.BaseStmt.TableElts)
@@ -99,7 +105,7 @@ func (b *binder) declareColumn(t *foreignTable, d *ast.ColumnDef) (err error) {
 	options := map[string]string{}
 	if err := cmp.Or(
 		only(d, d.Location, "colname", "type_name", "is_local", "constraints", "fdwoptions"),
-		applyOptions(options, d.Fdwoptions, []string{"field", "metadata"}),
+		applyOptions(options, d.Fdwoptions, []string{"field", "metadata", "header", "unit"}),
 	); err != nil {
 		return err
 	}
@@ -109,11 +115,8 @@ func (b *binder) declareColumn(t *foreignTable, d *ast.ColumnDef) (err error) {
 			return refusal.At(d.Location, badParameter, "the option field must be a path such as 'user.id', got %.80q", path)
 		}
 	}
-	if name, ok := options["metadata"]; ok {
-		c.Metadata = name
-		if err := checkMetadata(t, c, d.Location); err != nil {
-			return err
-		}
+	if err := cmp.Or(setMetadata(t, c, options, d.Location), setUnit(c, options, d.Location)); err != nil {
+		return err
 	}
 	t.Columns = append(t.Columns, c)
 	for _, n := range d.Constraints {
@@ -137,7 +140,7 @@ func constrain(t *foreignTable, c *ast.Constraint, names []string) error {
 		if t.PrimaryKey != nil {
 			return refusal.At(c.Location, badDefinition, "multiple primary keys for table %q are not allowed", t.Name)
 		}
-		if slices.ContainsFunc(columns, func(i uint32) bool { return t.Columns[i].Metadata != "" }) {
+		if slices.ContainsFunc(columns, func(i uint32) bool { return t.Columns[i].Metadata != "" && !catalog.InKey(t.Columns[i]) }) {
 			return refusal.Unsupported(c.Location, "metadata in a primary key", "use fields of the record, or declare no key")
 		}
 		t.PrimaryKey = columns

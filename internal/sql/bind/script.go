@@ -44,6 +44,8 @@ type Request struct {
 	Only int
 	// Declared is set if the database has declared the views, and so has their tables.
 	Declared bool
+	// FormerEdition is set if topics and files have the defaults of release 0.4.0 (rule Q103).
+	FormerEdition bool
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.
@@ -117,7 +119,7 @@ func Bind(ctx context.Context, r Request) (*Script, error) {
 	for _, s := range statements {
 		b.offset = s.StmtLocation
 		if err := b.statement(s.Stmt); err != nil {
-			return nil, b.positioned(err)
+			return nil, b.explainText(b.positioned(err))
 		}
 	}
 	if err := cmp.Or(b.checkPurpose(), b.checkPlaces()); err != nil {

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -29,16 +31,19 @@ func (b *binder) sinkOf(t *foreignTable, columns []*planv1.Column, offset int32)
 	case logical.Postgres:
 		to.Endpoint, err = b.postgresSink(t.server, offset)
 	case logical.Kafka:
-		to.Endpoint, err = kafkaSink(t, to, offset)
+		err = b.kafkaSink(t, to, offset)
 	case logical.Blackhole:
 		to.Endpoint = &logical.Endpoint{Connector: logical.Blackhole, Encoding: planv1.Encoding_ENCODING_ROWS}
 	default:
 		to.Endpoint = b.fileEndpoint(t.properties("source."))
+		to.Columns = logical.Map(columns, proto.CloneOf)
+		b.chooseDecimals(t, to.Columns, t.option("format"))
 		err = checkFiles(t, offset)
 	}
-	if err := cmp.Or(err, checkWritable(t, columns, offset)); err != nil {
+	if err := cmp.Or(checkWritable(t, columns, offset), err); err != nil {
 		return nil, err
 	}
+	b.warnOfIdleOptions(t, idleInSink)
 	t.used = true
 	b.written = append(b.written, placesOf(t, to.Topics, offset)...)
 	if t.option("changelog") != "true" {
@@ -49,10 +54,10 @@ func (b *binder) sinkOf(t *foreignTable, columns []*planv1.Column, offset int32)
 }
 
 func checkWritable(t *foreignTable, columns []*planv1.Column, offset int32) error {
-	if len(t.computed) > 0 {
+	if slices.ContainsFunc(columns, func(c *planv1.Column) bool { return t.computed[slices.Index(t.Columns, c)] != nil }) {
 		return refusal.Unsupported(offset, "writing to a topic or to files with a generated column", "compute the column in the query")
 	}
-	if t.server.wrapper != logical.Postgres && len(columns) < len(t.Columns) {
+	if t.server.wrapper != logical.Postgres && lacksField(t, columns) {
 		return refusal.Unsupported(offset, "leaving out columns of a topic or of files", "select NULL for them")
 	}
 	for _, c := range columns {
@@ -62,14 +67,25 @@ func checkWritable(t *foreignTable, columns []*planv1.Column, offset int32) erro
 		if value.Has(c.Type, planv1.Kind_KIND_RECORD) {
 			return refusal.Unsupported(offset, fmt.Sprintf("a row as the value of the column %q", c.Name), "convert it with to_jsonb, or select its fields")
 		}
-		if c.Metadata != "" {
-			return refusal.Unsupported(offset, "writing to a column with the option metadata", "declare the target without that column")
+		if isReadOnly(c) {
+			return refusal.Unsupported(offset, "writing to a column with the option metadata '"+c.Metadata+"'", "declare the target without that column")
 		}
-		if len(c.Field) > 0 {
-			return refusal.Unsupported(offset, "writing to a column with the option field", "name the column as the field")
+		if len(c.Field) > 0 && c.Metadata == "" && (t.server.wrapper != logical.Kafka || t.option("format") == "csv") {
+			return refusal.Unsupported(offset, "writing files or CSV with the option field", "name the column as the field")
 		}
 	}
 	return nil
+}
+
+// lacksField reports whether an INSERT leaves out a column that records must have. A schema says by itself which fields it requires.
+func lacksField(t *foreignTable, columns []*planv1.Column) bool {
+	for i, c := range t.Columns {
+		isNeeded := c.Metadata == "" && t.computed[i] == nil && !t.fromSchema || catalog.InKey(c) || c.NotNull && !isReadOnly(c)
+		if isNeeded && !slices.Contains(columns, c) {
+			return true
+		}
+	}
+	return false
 }
 
 // sinkKey returns the positions in `columns` by which a sink upserts. If the database fills in a part of the primary key, the sink appends.
@@ -96,17 +112,6 @@ func (b *binder) postgresSink(s *server, offset int32) (*logical.Endpoint, error
 	}
 	return b.sinks[identity], forbid(!maps.Equal(properties, b.sinks[identity].Properties), offset,
 		"writing to one database through servers with different options", "all results in a database change in one transaction; use one server for them")
-}
-
-func kafkaSink(t *foreignTable, to *logical.Table, offset int32) (*logical.Endpoint, error) {
-	if len(to.Topics) != 1 {
-		return nil, refusal.At(offset, badDefinition, "the table %q is a sink, so its option topic must name one topic", t.Name)
-	}
-	properties := t.properties("scan.", "group.id", "isolation.level", "partition.discovery.", "commit.offsets.")
-	setDefault(properties, "format", "json")
-	return &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties},
-		forbid(strings.HasPrefix(properties["format"], "debezium"), offset, "writing Debezium's format",
-			"use the format json, with a PRIMARY KEY or the option changelog")
 }
 
 // place is a table, a topic or a path that the job reads or writes.

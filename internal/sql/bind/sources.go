@@ -42,7 +42,7 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 	case logical.Stream:
 		from.Endpoint = b.request.Program.endpointOf(t)
 	case logical.Kafka:
-		from.Endpoint, err = kafkaSource(t, offset)
+		err = b.kafkaSource(t, from, offset)
 	case logical.Blackhole:
 		return nil, refusal.At(offset, wrongObject, "the table %q is a blackhole, which cannot be read", t.Name)
 	default:
@@ -51,6 +51,7 @@ func (b *binder) sourceOf(t *foreignTable, offset int32) (_ *logical.Table, err 
 	if err != nil {
 		return nil, err
 	}
+	b.warnOfIdleOptions(t, idleInSource)
 	t.source = from
 	t.used = true
 	b.read = append(b.read, placesOf(t, from.Topics, offset)...)
@@ -92,22 +93,6 @@ func (b *binder) postgresSource(t *foreignTable, offset int32) (*logical.Endpoin
 	return t.server.source, nil
 }
 
-func kafkaSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
-	e := &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: t.properties()}
-	e.Bounded = t.option("scan.bounded.mode") != ""
-	setDefault(e.Properties, "format", "json")
-	setDefault(e.Properties, "scan.startup.mode", "earliest-offset")
-	if !strings.HasPrefix(t.option("format"), "debezium") {
-		return e, nil
-	}
-	if len(t.Key) == 0 {
-		return nil, refusal.At(offset, badDefinition, "the table %q has Debezium's format, so it needs a PRIMARY KEY", t.Name)
-	}
-	e.Encoding = planv1.Encoding_ENCODING_CHANGES
-	setDefault(e.Properties, "debezium.text-forms", "true")
-	return e, nil
-}
-
 func (b *binder) fileSource(t *foreignTable, offset int32) (*logical.Endpoint, error) {
 	e := b.fileEndpoint(t.properties("sink.", "partition-by", "compression", "parquet.compression"))
 	e.Bounded = t.option("source.monitor-interval") == ""
@@ -115,11 +100,15 @@ func (b *binder) fileSource(t *foreignTable, offset int32) (*logical.Endpoint, e
 }
 
 func (b *binder) fileEndpoint(properties map[string]string) *logical.Endpoint {
+	b.setDefaultZone(properties)
+	return &logical.Endpoint{Connector: logical.Filesystem, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties, Edition: b.edition()}
+}
+
+func (b *binder) setDefaultZone(properties map[string]string) {
 	// Formats know fewer names of zones than PostgreSQL, and read +05:30 with the opposite sign. Without a zone they reject local times.
 	if zone, err := time.LoadLocation(b.script.Session.TimeZone); err == nil {
 		setDefault(properties, "time-zone", zone.String())
 	}
-	return &logical.Endpoint{Connector: logical.Filesystem, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties}
 }
 
 func checkFiles(t *foreignTable, offset int32) error {

@@ -40,6 +40,8 @@ type foreignTable struct {
 	options map[string]string
 	// declaredAt is the position of its name in CREATE FOREIGN TABLE, or 0.
 	declaredAt int32
+	// fromSchema is set if a registry has given the columns.
+	fromSchema bool
 	// computed has the generated columns that the script declares, by position.
 	computed map[int]*planv1.Expr
 	// source is set once a query reads the table, and used also once a query writes to it.

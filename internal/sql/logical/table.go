@@ -23,6 +23,9 @@ type Endpoint struct {
 	Connector  string
 	Properties map[string]string
 	Encoding   planv1.Encoding
+	// Edition and PlainKey are the fields of the same names in the plan.
+	Edition  uint32
+	PlainKey bool
 	// Bounded is set for a source that ends.
 	Bounded bool
 	// Views has the digests of the inlined views of a database, by their quoted names.

@@ -95,6 +95,7 @@ func (s *Script) planOutputs(bound *bind.Script, observe logical.Observer) (err 
 	for i, op := range operators {
 		s.Plan.Operators[i].Description = shorten(strings.TrimSpace(op.Description+" "+op.summary), maxDescription)
 		s.Bounded = s.Bounded && op.ends
+		s.Warnings = append(s.Warnings, s.Plan.Operators[i].GetSource().GetDeclaration().GetNotices()...)
 		for _, warning := range op.warnings {
 			s.Warnings = append(s.Warnings, op.locate(warning))
 		}

@@ -1,64 +1,105 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// formatTypes has the names of types in the property `columns`. Any other type is a STRING.
-var formatTypes = map[planv1.Kind]string{
-	planv1.Kind_KIND_BOOL: "BOOLEAN", planv1.Kind_KIND_INT2: "SMALLINT", planv1.Kind_KIND_INT4: "INT", planv1.Kind_KIND_INT8: "BIGINT",
-	planv1.Kind_KIND_FLOAT4: "FLOAT", planv1.Kind_KIND_FLOAT8: "DOUBLE", planv1.Kind_KIND_NUMERIC: "DECIMAL", planv1.Kind_KIND_BYTEA: "BYTES",
-	planv1.Kind_KIND_UUID: "UUID", planv1.Kind_KIND_DATE: "DATE", planv1.Kind_KIND_TIME: "TIME", planv1.Kind_KIND_TIMESTAMP: "TIMESTAMP",
-	planv1.Kind_KIND_TIMESTAMPTZ: "TIMESTAMP_LTZ", planv1.Kind_KIND_JSONB: "JSON", planv1.Kind_KIND_JSON: "JSON", planv1.Kind_KIND_ARRAY: "JSON",
-}
-
 // maxFormatDigits is the highest precision that a format's DECIMAL can declare.
 const maxFormatDigits = 38
 
-// declareSourceColumns tells a source of files which columns to read. Fields without a header are known only by their order.
-func declareSourceColumns(c *planv1.Connector, all, used []*planv1.Column) {
-	if c.Name != logical.Filesystem {
+// declareTable tells the source of a topic, of files or of a stream about all columns of its table (rule Q101).
+func declareTable(s *planv1.Source, r *planv1.Relation, all []*planv1.Column) {
+	if s.Encoding == planv1.Encoding_ENCODING_TUPLES {
 		return
 	}
-	if header, err := strconv.ParseBool(c.Properties["csv.header"]); err == nil && !header {
-		used = all
+	d := &planv1.TableDeclaration{}
+	s.Declaration = d
+	for _, c := range all {
+		d.Columns = append(d.Columns, &planv1.Column{Name: c.Name, Field: c.Field, Metadata: c.Metadata, InKey: c.InKey})
 	}
-	var names, types []string
-	for _, column := range used {
-		name := column.Name
-		t := formatType(column, false)
-		if column.Type.Kind == planv1.Kind_KIND_ARRAY && c.Properties["format"] == "csv" { // the field may have PostgreSQL's text
-			t = strings.Replace(t, "JSON", "STRING", 1)
+	for i, c := range r.Columns {
+		if c.MostlyTyped {
+			d.Notices = append(d.Notices, bind.WhyText(c))
 		}
-		if len(column.Field) > 0 {
-			name = column.Field[0]
-		}
-		if len(column.Field) > 1 {
-			t = "JSON"
-		}
-		if i := slices.Index(names, name); i >= 0 {
-			types[i] = "JSON"
-			continue
-		}
-		names = append(names, name)
-		types = append(types, t)
+		r.Columns[i] = proto.CloneOf(c)
+		r.Columns[i].WhyText, r.Columns[i].MostlyTyped = "", false
 	}
-	c.Properties["columns"] = notation(names, types)
+	if s.Connector.Name == logical.Filesystem || s.Connector.Properties["format"] == "csv" {
+		declareSourceColumns(s, all, r.Columns)
+	}
 }
 
-// declareSinkColumns tells a sink of files which columns it gets.
-func declareSinkColumns(gate *planv1.Gate, columns []*planv1.Column) {
-	c := gate.Connector
-	if c.Name != logical.Filesystem || c.Properties["format"] == "json" {
+// declareSourceColumns tells a source's format which fields to read. Fields without a header are known only by their order.
+func declareSourceColumns(s *planv1.Source, all, used []*planv1.Column) {
+	c := s.Connector
+	if !slices.ContainsFunc(used, isNameless) {
+		_, all = partition(all, isNameless)
+	}
+	names, types := fieldsOf(all, c.Properties["format"])
+	read, _ := fieldsOf(used, "")
+	if c.Name == logical.Kafka { // an amended query may use further columns
+		c.Properties["columns"] = notation(names, types)
 		return
 	}
+	if header, err := strconv.ParseBool(c.Properties["csv.header"]); err == nil && !header && c.Edition == 0 {
+		read = names
+	}
+	s.Declaration.FormatColumns = notation(names, types)
+	c.Properties["columns"] = notation(read, logical.Map(read, func(name string) string { return types[slices.Index(names, name)] }))
+}
+
+// isNameless reports whether a column was inferred from a JSON field without a name. Formats refuse such a column.
+func isNameless(c *planv1.Column) bool { return c.Name == "" }
+
+// fieldsOf returns the top-level fields that columns read, with their types in a format. A field that several columns read in
+// different ways stays as it is written, and the source's operator converts it.
+func fieldsOf(columns []*planv1.Column, format string) (names, types []string) {
+	asWritten := "JSON"
+	if format == "csv" {
+		asWritten = "STRING"
+	}
+	for _, column := range columns {
+		path, t := catalog.PathOf(column), formatType(column, false)
+		switch {
+		case column.Metadata != "":
+			continue
+		case len(path) > 1:
+			t = "JSON"
+		case column.Unit != "":
+			t = asWritten
+		case column.Type.Kind == planv1.Kind_KIND_ARRAY: // a field of CSV may have PostgreSQL's text
+			t = strings.Replace(t, "JSON", asWritten, 1)
+		}
+		switch i := slices.Index(names, path[0]); {
+		case i < 0:
+			names = append(names, path[0])
+			types = append(types, t)
+		case strings.HasPrefix(t, "JSON") || strings.HasPrefix(types[i], "JSON"):
+			types[i] = "JSON"
+		case t != types[i]:
+			types[i] = asWritten
+		}
+	}
+	return names, types
+}
+
+// declareSinkColumns tells a sink's format which columns it gets, if it needs to know.
+func declareSinkColumns(gate *planv1.Gate, columns []*planv1.Column) {
+	c := gate.Connector
+	if format := c.Properties["format"]; format == "json" || c.Name != logical.Filesystem && format != "csv" {
+		return
+	}
+	columns, _ = partition(columns, func(column *planv1.Column) bool { return column.Metadata == "" })
 	types := logical.Map(columns, func(column *planv1.Column) string { return formatType(column, true) })
 	c.Properties["columns"] = notation(logical.Map(columns, (*planv1.Column).GetName), types)
 	if gate.Encoding == planv1.Encoding_ENCODING_CHANGES {
@@ -75,7 +116,10 @@ func notation(names, types []string) string {
 }
 
 func formatType(c *planv1.Column, withDigits bool) string {
-	name := cmp.Or(formatTypes[c.Type.Kind], "STRING")
+	name := catalog.FormatKind(c.Type.Kind).String()
+	if c.Unit != "" {
+		name = "BIGINT"
+	}
 	if withDigits && c.Type.Kind == planv1.Kind_KIND_NUMERIC && c.Type.Modifier != nil {
 		// A negative scale reads as a large one here.
 		precision := (*c.Type.Modifier - modifierBase) >> 16

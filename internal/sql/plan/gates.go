@@ -26,7 +26,7 @@ func (b *builder) addGates(outputs []*logical.Output) error {
 		}
 		e := o.Table.Endpoint
 		if gates[e] == nil {
-			gate := &planv1.Gate{Connector: connectorOf(e), Encoding: e.Encoding, Direct: isDirect(o, in.facts)}
+			gate := &planv1.Gate{Connector: connectorOf(e), Encoding: e.Encoding, Direct: isDirect(o, in.facts), PlainKey: e.PlainKey}
 			declareSinkColumns(gate, result.Columns)
 			gates[e] = &planv1.Operator{Single: !gate.Direct, Kind: &planv1.Operator_Gate{Gate: gate}}
 			all = append(all, gates[e])

@@ -55,7 +55,7 @@ func (b *builder) addSources(outputs []*logical.Output) error {
 		}
 		source.Connector.Topics = append(source.Connector.Topics, t.Topics...)
 		stored, _ := partition(logical.Range(len(t.Columns)), func(i int) bool { return t.Computed[i] == nil })
-		declareSourceColumns(source.Connector, pick(t.Columns, stored), relation.Columns)
+		declareTable(source, relation, pick(t.Columns, stored))
 		if t.Changes {
 			inputs := []*planv1.Input{{Operator: t.operator, Relation: t.relation}}
 			t.operator = b.add("table", &planv1.Operator{Single: single, Inputs: inputs, Kind: &planv1.Operator_Table{Table: &planv1.Table{}}})
@@ -66,7 +66,7 @@ func (b *builder) addSources(outputs []*logical.Output) error {
 }
 
 func connectorOf(e *logical.Endpoint) *planv1.Connector {
-	return &planv1.Connector{Name: e.Connector, Properties: maps.Clone(e.Properties)}
+	return &planv1.Connector{Name: e.Connector, Properties: maps.Clone(e.Properties), Edition: e.Edition}
 }
 
 // collect notes the columns that the scans below n need, and appends the tables that are new.

@@ -10,6 +10,7 @@ import (
 // Host is the subtask in which a [Chain] runs. Operators are named by their index in the plan. No method keeps its arguments.
 type Host interface {
 	TimeHost
+	RecordHost
 	// Values and Maps return one of the operator's [States].
 	Values(operator int, name string) (Values, error)
 	Maps(operator int, name string) (Maps, error)

@@ -1,13 +1,12 @@
 package relational
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -15,65 +14,118 @@ import (
 
 // jsonReader reads the rows of topics and files.
 type jsonReader struct {
-	chain    *Chain
+	*fieldParser
 	relation *planv1.Relation
-	object   *rows.Paths
+	// `object` is nil if the values of the records have no fields.
+	object *rows.Paths
 	// `envelope` is set if the records have Debezium's form.
 	envelope *rows.Binder
-	// `fields` has the JSON of each column of the current record, and keyFields has that of the record's key.
-	fields, keyFields []rows.Value
+	keys     *keyReader
+	notices  *inputNotices
+	// `fields` has the JSON of each column of the current record, whose value is `record`.
+	fields []rows.Value
+	record []byte
 }
 
-func newJSONReader(c *Chain, s *planv1.Source) *jsonReader {
-	relation := s.GetRelations()[0]
-	width := len(relation.GetColumns())
-	r := &jsonReader{chain: c, relation: relation, object: &rows.Paths{}, fields: make([]rows.Value, width), keyFields: make([]rows.Value, width)}
-	for i, column := range relation.GetColumns() {
-		if column.GetMetadata() != "" {
-			continue
-		}
-		path := column.GetField()
-		if len(path) == 0 {
-			path = []string{column.GetName()}
-		}
-		r.object.Add(path, i)
+func newJSONReader(n *node) (*jsonReader, error) {
+	s := n.spec.GetSource()
+	parser, err := newFieldParser(n.chain, s)
+	if err != nil {
+		return nil, err
 	}
-	if s.GetEncoding() == planv1.Encoding_ENCODING_CHANGES {
-		r.envelope = newBinder([]string{"op", "key", "before", "after"})
+	r := &jsonReader{fieldParser: parser, relation: s.GetRelations()[0], keys: newKeyReader(parser, s), notices: newInputNotices(n)}
+	r.fields = make([]rows.Value, len(r.relation.GetColumns()))
+	if s.GetConnector().GetProperties()["format"] != "raw" {
+		r.object = pathsOf(s, func(c *planv1.Column) bool { return c.GetMetadata() == "" })
 	}
-	return r
+	if r.changes {
+		r.envelope = (&rows.Converter{IgnoreUnknown: true, FoldNames: true}).NewBinder([]string{"op", "key", "before", "after"})
+	}
+	return r, nil
 }
 
-func newBinder(names []string) *rows.Binder {
-	return (&rows.Converter{IgnoreUnknown: true, FoldNames: true}).NewBinder(names)
+// declaredColumns returns all columns of a source's table, or only the used ones if the plan has no others.
+func declaredColumns(s *planv1.Source) []*planv1.Column {
+	if s.GetDeclaration() == nil {
+		return s.GetRelations()[0].GetColumns()
+	}
+	return s.GetDeclaration().GetColumns()
+}
+
+// pathsOf returns the paths of a source's columns in one part of its records.
+func pathsOf(s *planv1.Source, inPart func(*planv1.Column) bool) *rows.Paths {
+	paths := &rows.Paths{}
+	var declared [][]string
+	for _, c := range declaredColumns(s) {
+		if inPart(c) {
+			declared = append(declared, catalog.PathOf(c))
+		}
+	}
+	for i, c := range s.GetRelations()[0].GetColumns() {
+		if inPart(c) {
+			paths.Add(catalog.PathOf(c), i)
+			declared = append(declared, catalog.PathOf(c))
+		}
+	}
+	paths.Reserve(declared)
+	return paths
 }
 
 var errTombstone = errors.New("the record is a tombstone, but its table only appends; to delete rows, declare a PRIMARY KEY and use --rebuild")
 
 // read returns the row or the change of a record. A tombstone may have neither.
-func (r *jsonReader) read(key, record []byte) (_ value.Row, found bool, _ error) {
+func (r *jsonReader) read(key, record []byte) (row value.Row, found bool, err error) {
+	if r.object != nil && string(record) == "null" {
+		record = nil
+	}
+	r.record = record
+	r.keys.start(key)
 	switch {
 	case r.envelope != nil && record != nil:
-		row, err := r.readEnvelope(record)
+		row, err = r.readEnvelope(record)
 		return row, true, err
 	case r.envelope == nil && r.relation.GetChanges():
 		op := tuple.Upsert
-		if rows.Value(record).IsNull() {
+		if record == nil {
 			op = tuple.Delete
 		}
-		row, err := r.readChange(op, key, record, false)
+		row, err = r.readChange(op, record, false)
 		return row, true, err
+	case r.object == nil:
 	case r.envelope == nil && record == nil && len(key) > 0:
 		return nil, true, errTombstone
 	case record == nil:
 		return nil, false, nil
+	default:
+		err = r.findFields(record)
 	}
-	err := r.object.FindInMessage(record, r.fields)
-	row := r.chain.values.take(len(r.fields))
+	row = r.chain.values.take(len(r.fields))
 	for i := 0; i < len(row) && err == nil; i++ {
 		row[i], err = r.column(i)
 	}
 	return row, true, err
+}
+
+func (r *jsonReader) findFields(object []byte) error {
+	err := r.object.FindInMessage(object, r.fields)
+	if err == nil && len(r.notices.missing) > 0 {
+		r.notices.see(object, r.has)
+	}
+	return err
+}
+
+// has reports whether the current record has the field, the key or the header from which a column comes.
+func (r *jsonReader) has(i int) bool {
+	switch column := r.relation.GetColumns()[i]; {
+	case r.fields[i] != nil:
+		return true
+	case catalog.InKey(column):
+		v, err := r.keys.column(i)
+		return err != nil || !v.IsNull()
+	case column.Metadata == catalog.Header:
+		return slices.ContainsFunc(r.chain.host.Headers(), func(h Header) bool { return h.Key == column.Field[0] })
+	}
+	return false
 }
 
 func (r *jsonReader) readEnvelope(record []byte) (value.Row, error) {
@@ -82,26 +134,28 @@ func (r *jsonReader) readEnvelope(record []byte) (value.Row, error) {
 		return nil, err
 	}
 	op, key, before, after := string(parts[0]), parts[1], parts[2], parts[3]
-	if op == `"d"` {
-		return r.readChange(tuple.Delete, key, before, false)
+	if r.keys.isJSON {
+		r.keys.start(key)
 	}
-	return r.readChange(tuple.Upsert, key, after, op == `"u"`)
+	if op == `"d"` {
+		return r.readChange(tuple.Delete, before, false)
+	}
+	return r.readChange(tuple.Upsert, after, op == `"u"`)
 }
 
 // readChange reads a change of the row with a key. If `partial` is set, absent fields keep their values.
-func (r *jsonReader) readChange(op tuple.Op, key, object rows.Value, partial bool) (_ value.Row, err error) {
+func (r *jsonReader) readChange(op tuple.Op, object rows.Value, partial bool) (_ value.Row, err error) {
 	clear(r.fields)
-	if !object.IsNull() {
-		err = r.object.Find(object, r.fields)
-	}
-	if err == nil {
-		err = r.completeKey(key)
+	if r.object != nil && !object.IsNull() {
+		err = r.findFields(object)
 	}
 	c := change{op: op, row: newChangeRow(r.chain, r.relation)}
 	for i := 0; i < len(c.row) && err == nil; i++ {
-		switch {
-		case op == tuple.Delete && !slices.Contains(r.relation.GetKey(), uint32(i)):
-		case partial && r.fields[i] == nil && r.relation.GetColumns()[i].GetMetadata() == "":
+		switch column := r.relation.GetColumns()[i]; {
+		case slices.Contains(r.relation.GetKey(), uint32(i)):
+			c.row[i], err = r.primaryColumn(i)
+		case op == tuple.Delete:
+		case partial && r.fields[i] == nil && column.GetMetadata() == "" && !column.GetInKey():
 			c.keep(i)
 		default:
 			c.row[i], err = r.column(i)
@@ -110,61 +164,35 @@ func (r *jsonReader) readChange(op tuple.Op, key, object rows.Value, partial boo
 	return c.pack(), err
 }
 
-// completeKey takes the columns of the primary key that the row lacks from the record's key. That is an object, or the one column.
-func (r *jsonReader) completeKey(key []byte) error {
-	columns := r.relation.GetKey()
-	for _, i := range columns {
-		switch {
-		case !r.fields[i].IsNull():
-		case bytes.HasPrefix(key, []byte("{")):
-			if err := r.object.Find(key, r.keyFields); err != nil {
-				return err
-			}
-			r.fields[i] = r.keyFields[i]
-		case len(columns) == 1 && key != nil:
-			r.fields[i] = scalarKey(key)
+// primaryColumn reads a column of the primary key from the record's value, or else from its key.
+func (r *jsonReader) primaryColumn(i int) (v value.Value, err error) {
+	name := r.relation.GetColumns()[i].GetName()
+	if !r.fields[i].IsNull() {
+		if v, err = r.column(i); err == nil && r.notices.comparesKeys && !r.keys.agrees(i, r.fields[i], v) {
+			r.notices.keyDiffers(name)
 		}
-		if r.fields[i].IsNull() {
-			return fmt.Errorf("neither the record nor its key has the column %s of the primary key", r.relation.GetColumns()[i].GetName())
-		}
+		return v, err
 	}
-	return nil
-}
-
-// scalarKey returns a record's key as a JSON string, unless it is one.
-func scalarKey(key []byte) rows.Value {
-	if v, err := rows.ParseValue(key); err == nil && v.IsText() {
-		return v
+	if v, err = r.keys.column(i); err != nil {
+		return v, fmt.Errorf("column %s: %w", name, err)
 	}
-	return rows.Quote(string(key))
-}
-
-// readUsual is the fast path for a text without escapes, and for the usual spellings of numbers and times.
-func (r *jsonReader) readUsual(column *planv1.Column, field rows.Value, v *value.Value) (ok bool) {
-	t := column.GetType()
-	if t.Kind != planv1.Kind_KIND_TEXT && t.Kind != planv1.Kind_KIND_VARCHAR {
-		*v, ok = value.ParseUsual(r.chain.session, t, field.Unquoted())
-		return ok
+	if v.IsNull() {
+		return v, fmt.Errorf("neither the record nor its key has the column %s of the primary key", name)
 	}
-	if t.Modifier != nil || bytes.IndexByte(field, '\\') >= 0 {
-		return false
-	}
-	*v = value.Text(r.chain.text(field.Unquoted()))
-	return true
+	return v, nil
 }
 
 func (r *jsonReader) column(i int) (v value.Value, err error) {
 	column, field := r.relation.GetColumns()[i], r.fields[i]
 	switch {
-	case field.IsNull():
-		if column.GetMetadata() != "" {
-			v, err = r.chain.host.Metadata().column(column)
+	case !field.IsNull():
+		if !r.readUsual(column.Type, field, &v) {
+			v, err = r.parse(column, field)
 		}
-	case r.readUsual(column, field, &v):
-	case r.envelope != nil && value.IsDocument(column.GetType()) && field.IsText():
-		v, err = r.quotedDocument(column, field)
-	default:
-		v, err = value.ParseJSON(r.chain.session, column.GetType(), field)
+	case catalog.InKey(column):
+		v, err = r.keys.column(i)
+	case column.GetMetadata() != "":
+		v, err = r.metadata(column)
 	}
 	if err != nil {
 		return v, fmt.Errorf("column %s: %w", column.GetName(), err)
@@ -173,13 +201,4 @@ func (r *jsonReader) column(i int) (v value.Value, err error) {
 		return v, fmt.Errorf("column %s is declared NOT NULL, but its field is null or absent", column.GetName())
 	}
 	return v, nil
-}
-
-// quotedDocument reads a jsonb as Debezium writes it: as a string that holds the document.
-func (r *jsonReader) quotedDocument(column *planv1.Column, field rows.Value) (value.Value, error) {
-	var text string
-	if err := json.Unmarshal(field, &text); err != nil {
-		return value.Value{}, err
-	}
-	return value.Parse(r.chain.session, column.GetType(), text)
 }

@@ -36,7 +36,7 @@ type errorCounter interface {
 func newOperator(n *node) (operator, error) {
 	switch kind := n.spec.GetKind().(type) {
 	case *planv1.Operator_Source:
-		return newReader(n), nil
+		return newReader(n)
 	case *planv1.Operator_Table:
 		return newTable(n)
 	case *planv1.Operator_Join:

@@ -17,7 +17,9 @@ import (
 type output struct {
 	node *node
 	gate *planv1.Gate
-	sink Writer
+	// Either `sink` or `topic` is set.
+	sink  Writer
+	topic *topicWriter
 	// `changes` is set if a program takes changes.
 	changes bool
 	// `labels` has the start of the JSON field of each column.
@@ -29,9 +31,13 @@ type output struct {
 	key, record, text []byte
 }
 
-func newOutput(n *node) (*output, error) {
-	to, err := n.chain.host.Sink(n.index)
-	o := &output{node: n, gate: n.spec.GetGate(), sink: to, changes: EmitsChanges(n.spec)}
+func newOutput(n *node) (o *output, err error) {
+	o = &output{node: n, gate: n.spec.GetGate(), changes: EmitsChanges(n.spec)}
+	if needsTopicWriter(o.gate) {
+		o.topic, err = newTopicWriter(o)
+		return o, err
+	}
+	o.sink, err = n.chain.host.Sink(n.index)
 	if len(o.gate.GetResults()) == 0 {
 		return o, err
 	}
@@ -67,6 +73,8 @@ func (o *output) writeCopies(index int, row value.Row, weight int64) error {
 func (o *output) write(index int, op tuple.Op, row value.Row, surrogate []byte) error {
 	o.node.out++
 	switch {
+	case o.topic != nil:
+		return o.topic.write(op, row)
 	case o.changes && op == tuple.Delete:
 		return errRetracted
 	case o.changes:
@@ -130,25 +138,50 @@ func (o *output) writeJSON(op tuple.Op, row value.Row) error {
 	for i := range o.labels {
 		o.record = o.appendField(o.record, i, row)
 	}
-	switch {
-	case weighted && op == tuple.Delete:
-		o.record = append(o.record, `"`+tuple.WeightField+`":-1,`...)
-	case weighted:
-		o.record = append(o.record, `"`+tuple.WeightField+`":1,`...)
-	}
-	o.record = rows.Close(o.record, '}')
+	o.record = o.closeRecord(o.record, op)
 	return o.send(o.key, o.record)
 }
 
-func (o *output) appendField(dst []byte, i int, row value.Row) []byte {
-	dst = append(dst, o.labels[i]...)
-	if column := o.gate.GetResults()[0].GetColumns()[i]; column.AsText && !row[i].IsNull() {
-		o.text = value.AppendText(o.text[:0], &value.Session{Zone: value.UTC}, column.Type, row[i])
-		dst = value.AppendQuoted(dst, string(o.text))
-	} else {
-		dst = value.AppendJSON(dst, o.node.chain.session, column.GetType(), row[i])
+// closeRecord ends the object of a row, with its weight if the sink takes a changelog.
+func (o *output) closeRecord(dst []byte, op tuple.Op) []byte {
+	switch {
+	case o.gate.GetEncoding() != planv1.Encoding_ENCODING_CHANGES:
+	case op == tuple.Delete:
+		dst = append(dst, `"`+tuple.WeightField+`":-1,`...)
+	default:
+		dst = append(dst, `"`+tuple.WeightField+`":1,`...)
 	}
-	return append(dst, ',')
+	return rows.Close(dst, '}')
+}
+
+func (o *output) appendField(dst []byte, i int, row value.Row) []byte {
+	return append(o.appendValue(append(dst, o.labels[i]...), o.gate.GetResults()[0].GetColumns()[i], row[i]), ',')
+}
+
+// appendValue appends the JSON of a column's value.
+func (o *output) appendValue(dst []byte, column *planv1.Column, v value.Value) []byte {
+	switch {
+	case v.IsNull():
+	case column.AsText:
+		o.text = value.AppendText(o.text[:0], &value.Session{Zone: value.UTC}, column.Type, v)
+		return value.AppendQuoted(dst, string(o.text))
+	case column.AsNumber && column.Type.Element != nil:
+		return value.AppendNested(dst, v, "[]", func(dst []byte, v value.Value) []byte { return o.appendNumber(dst, column.Type.Element, v) })
+	case column.AsNumber:
+		return o.appendNumber(dst, column.Type, v)
+	case column.Unit != "" && v.Int() != value.Infinity && v.Int() != value.MinusInfinity:
+		return appendCount(dst, column, v)
+	}
+	return value.AppendJSON(dst, o.node.chain.session, column.GetType(), v)
+}
+
+// appendNumber appends a numeric with all its digits. NaN and the infinities keep their quotes.
+func (o *output) appendNumber(dst []byte, t *planv1.Type, v value.Value) []byte {
+	o.text = value.AppendJSON(o.text[:0], o.node.chain.session, t, v)
+	if digits := rows.Value(o.text).Unquoted(); digits[len(digits)-1] <= '9' {
+		return append(dst, digits...)
+	}
+	return append(dst, o.text...)
 }
 
 func (o *output) clear(index int) error {

@@ -22,16 +22,16 @@ type reader struct {
 	openAtStep bool
 }
 
-func newReader(n *node) *reader {
+func newReader(n *node) (_ *reader, err error) {
 	r := &reader{node: n, source: n.spec.GetSource()}
 	switch {
 	case r.source.GetConnector() == nil:
 	case r.source.GetEncoding() == planv1.Encoding_ENCODING_TUPLES:
 		r.place = tuple.Record{Op: tuple.Held, Text: "the source is connecting to its database"}
 	default:
-		r.json = newJSONReader(n.chain, r.source)
+		r.json, err = newJSONReader(n)
 	}
-	return r
+	return r, err
 }
 
 func (r *reader) process(int, []delta) error { return errMalformed }
@@ -150,6 +150,9 @@ func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into val
 }
 
 func (r *reader) step(checkpoint uint64) error {
+	if r.json != nil {
+		r.json.notices.step(checkpoint == endOfInput)
+	}
 	r.inAtStep = r.in
 	r.openAtStep = r.place.Op == tuple.Open
 	own := report{checkpoint: checkpoint, source: r.index}

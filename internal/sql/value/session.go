@@ -3,6 +3,7 @@ package value
 import (
 	"cmp"
 	"strings"
+	"time"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -69,3 +70,13 @@ func NewSession(settings *planv1.Session) (*Session, error) {
 
 // InfiniteIntervals reports whether the session's version of PostgreSQL has infinite intervals.
 func (s *Session) InfiniteIntervals() bool { return s.Version >= 17 }
+
+// In returns a copy of the session with another zone.
+func (s *Session) In(zone *time.Location) *Session {
+	other := *s
+	other.Zone = &Zone{location: zone}
+	if zone == time.UTC {
+		other.Zone = UTC
+	}
+	return &other
+}

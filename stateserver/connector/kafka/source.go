@@ -32,7 +32,7 @@ func (Source) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, e
 	if spec.Properties[patternProperty] != "" && len(spec.Topics) > 0 {
 		return nil, errors.New("a source must have either topics or a pattern, but this one has both")
 	}
-	properties, _ := messageformat.Split(spec.Properties)
+	properties, _ := sourceProperties(spec)
 	if properties == nil {
 		return nil, nil
 	}
@@ -45,7 +45,7 @@ func (Source) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, e
 
 // Open implements [connector.Source]. With a format, the records are rows (rule S23). Otherwise they are the bytes in the topics.
 func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (source.Source, error) {
-	format, own := messageformat.Split(spec.Properties)
+	format, own := sourceProperties(spec)
 	properties, err := clientProperties(own, env)
 	if err != nil {
 		return nil, err
@@ -77,6 +77,15 @@ func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (
 	}
 	registry := env.Registry()
 	return decoding.NewSource(src, format, decoding.WithHTTPClient(registry.HTTP), decoding.WithSecrets(registry.Resolve)), nil
+}
+
+// sourceProperties separates the properties of a source's format from Kafka's. Except in CSV, a SQL job reads the dates itself.
+func sourceProperties(spec connector.Spec) (format, own map[string]string) {
+	format, own = messageformat.Split(spec.Properties)
+	if spec.SQL != nil && format["format"] != "csv" {
+		delete(format, "date-order")
+	}
+	return format, own
 }
 
 // readsOwnJSON reports whether a SQL job checks the topic's JSON itself, in the same pass in which it finds its columns.

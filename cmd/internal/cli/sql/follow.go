@@ -44,6 +44,9 @@ type follower struct {
 func (f *follower) follow(ctx context.Context) error {
 	f.stateAt = time.Now()
 	f.said = map[string]bool{}
+	for _, text := range f.answer.GetWarnings() {
+		f.said[text] = true
+	}
 	for began := time.Now(); ; {
 		d, err := jobs.Describe(ctx, f.cluster, f.answer.GetName())
 		if err != nil {

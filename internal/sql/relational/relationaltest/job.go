@@ -32,6 +32,8 @@ type Job struct {
 	NullTime string
 	// Metadata describes the records that are fed next.
 	Metadata relational.Metadata
+	// InputNotices has the notices about sources.
+	InputNotices []string
 
 	plan    *planv1.Plan
 	options relational.Options

@@ -4510,8 +4510,8 @@ func (x *Premises) GetAssumptions() *Assumptions {
 // TableDeclaration has what a source must know of its table besides the columns that the job uses.
 type TableDeclaration struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The other columns, without their types.
-	Unused []*Column `protobuf:"bytes,1,rep,name=unused,proto3" json:"unused,omitempty"`
+	// All columns that come from records, in order, without their types.
+	Columns []*Column `protobuf:"bytes,1,rep,name=columns,proto3" json:"columns,omitempty"`
 	// For files: all columns, in the notation of the property `columns`.
 	FormatColumns string `protobuf:"bytes,2,opt,name=format_columns,json=formatColumns,proto3" json:"format_columns,omitempty"`
 	// Says why inferred columns are text.
@@ -4550,9 +4550,9 @@ func (*TableDeclaration) Descriptor() ([]byte, []int) {
 	return file_holdfast_plan_v1_plan_proto_rawDescGZIP(), []int{48}
 }
 
-func (x *TableDeclaration) GetUnused() []*Column {
+func (x *TableDeclaration) GetColumns() []*Column {
 	if x != nil {
-		return x.Unused
+		return x.Columns
 	}
 	return nil
 }
@@ -4909,9 +4909,9 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\n" +
 	"ViewsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x85\x01\n" +
-	"\x10TableDeclaration\x120\n" +
-	"\x06unused\x18\x01 \x03(\v2\x18.holdfast.plan.v1.ColumnR\x06unused\x12%\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x87\x01\n" +
+	"\x10TableDeclaration\x122\n" +
+	"\acolumns\x18\x01 \x03(\v2\x18.holdfast.plan.v1.ColumnR\acolumns\x12%\n" +
 	"\x0eformat_columns\x18\x02 \x01(\tR\rformatColumns\x12\x18\n" +
 	"\anotices\x18\x03 \x03(\tR\anotices*\x95\x03\n" +
 	"\x04Kind\x12\x14\n" +
@@ -5184,7 +5184,7 @@ var file_holdfast_plan_v1_plan_proto_depIdxs = []int32{
 	52,  // 115: holdfast.plan.v1.Build.declaration:type_name -> holdfast.plan.v1.Declaration
 	60,  // 116: holdfast.plan.v1.Premises.views:type_name -> holdfast.plan.v1.Premises.ViewsEntry
 	22,  // 117: holdfast.plan.v1.Premises.assumptions:type_name -> holdfast.plan.v1.Assumptions
-	12,  // 118: holdfast.plan.v1.TableDeclaration.unused:type_name -> holdfast.plan.v1.Column
+	12,  // 118: holdfast.plan.v1.TableDeclaration.columns:type_name -> holdfast.plan.v1.Column
 	119, // [119:119] is the sub-list for method output_type
 	119, // [119:119] is the sub-list for method input_type
 	119, // [119:119] is the sub-list for extension type_name

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
@@ -41,25 +42,39 @@ func Columns(ctx context.Context, spec connector.Spec, env *connector.Env) ([]*p
 	if err != nil {
 		return nil, err
 	}
-	g := &guesses{byName: map[string]*guess{}, allText: spec.Properties["format"] == "csv"}
+	g := &guesses{byName: map[string]*guess{}, allText: spec.Properties["format"] == "csv", shortYears: spec.Properties["date-order"] != ""}
 	sample := spread(files, sampleFiles)
 	if err := s.eachFile(ctx, sample, func(in rows.File) error { return s.guess(in, sampleBytes/len(sample), g) }); err != nil {
 		return nil, err
 	}
 	for i := 0; i < len(files) && s.Partition; i++ {
+		g.place = rows.Place{File: files[i].url}
 		g.seePartition(files[i].partition())
 	}
 	if len(g.all) == 0 {
 		return nil, fmt.Errorf("%s has no row from which to infer columns; declare them with CREATE FOREIGN TABLE", files[0].url)
 	}
+	for _, c := range g.all {
+		c.settle()
+	}
 	for again := true; again && err == nil; {
 		again, err = g.try(ctx, spec, env, sample)
 	}
 	columns := planColumns(g.columns())
-	for _, c := range columns {
+	for i, c := range columns {
 		c.Inferred = true
+		c.WhyText, c.MostlyTyped = g.all[i].whyText()
 	}
 	return columns, err
+}
+
+// declareTable tells the format about the columns that a SQL job declares but does not use (rule Q101 of internal/sql).
+func (s *fileSource) declareTable() error {
+	all, err := rows.ParseColumns(s.spec.SQL.GetSource().GetDeclaration().GetFormatColumns())
+	if format, ok := s.format.(interface{ Declare(rows.Columns) }); ok && all != nil {
+		format.Declare(all)
+	}
+	return err
 }
 
 // markInferred tells the format which columns of a SQL job have their types from a sample.
@@ -150,6 +165,7 @@ func (s *fileSource) eachRow(in rows.File, room int, g *guesses, take func(row [
 		if errors.Is(err, io.EOF) {
 			return nil
 		}
+		g.place = r.Place()
 		if failed, ok := errors.AsType[*rows.FailedRecord](err); ok {
 			err = take(nil, failed.Err)
 		} else if err == nil {
@@ -179,7 +195,7 @@ func (s *fileSource) guess(in rows.File, room int, g *guesses) error {
 	}
 	return s.eachRow(in, room, g, func(row []byte, _ error) error {
 		for fields := rows.Fields(row); fields.Next(); {
-			g.column(string(fields.Name)).see(fields.Value, g.allText)
+			g.see(g.column(string(fields.Name)), fields.Value, g.allText)
 			if len(g.all) > mostColumns {
 				return fmt.Errorf("%s has more than %d different fields; declare the columns with CREATE FOREIGN TABLE", in.Name, mostColumns)
 			}
@@ -206,6 +222,7 @@ func (g *guesses) try(ctx context.Context, spec connector.Spec, env *connector.E
 		}
 		if c := g.byName[rejection.Column]; c != nil && c.isSpelled && c.kind != rows.String {
 			c.kind = rows.String
+			c.rejection = fmt.Sprintf("in %s, %s", g.place, rejection.Reason)
 			changed = true
 		}
 		return nil
@@ -217,17 +234,9 @@ func (g *guesses) try(ctx context.Context, spec connector.Spec, env *connector.E
 	return changed, err
 }
 
-var planKinds = map[rows.Kind]planv1.Kind{
-	rows.Boolean: planv1.Kind_KIND_BOOL, rows.TinyInt: planv1.Kind_KIND_INT2, rows.SmallInt: planv1.Kind_KIND_INT2, rows.Int: planv1.Kind_KIND_INT4,
-	rows.BigInt: planv1.Kind_KIND_INT8, rows.Float: planv1.Kind_KIND_FLOAT4, rows.Double: planv1.Kind_KIND_FLOAT8, rows.Decimal: planv1.Kind_KIND_NUMERIC,
-	rows.String: planv1.Kind_KIND_TEXT, rows.Bytes: planv1.Kind_KIND_BYTEA, rows.UUID: planv1.Kind_KIND_UUID, rows.Date: planv1.Kind_KIND_DATE,
-	rows.Time: planv1.Kind_KIND_TIME, rows.Timestamp: planv1.Kind_KIND_TIMESTAMP, rows.Instant: planv1.Kind_KIND_TIMESTAMPTZ,
-	rows.JSON: planv1.Kind_KIND_JSONB, rows.Array: planv1.Kind_KIND_JSONB, rows.Map: planv1.Kind_KIND_JSONB, rows.Row: planv1.Kind_KIND_JSONB,
-}
-
 func planColumns(columns rows.Columns) (all []*planv1.Column) {
 	for _, c := range columns {
-		all = append(all, &planv1.Column{Name: c.Name, Type: &planv1.Type{Kind: planKinds[c.Type.Kind]}})
+		all = append(all, &planv1.Column{Name: c.Name, Type: &planv1.Type{Kind: catalog.KindOf(c.Type.Kind)}})
 	}
 	return all
 }

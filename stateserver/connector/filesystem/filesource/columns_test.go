@@ -36,14 +36,14 @@ func inferred(t *testing.T, format string, files ...string) string {
 func TestColumns_OfCSV(t *testing.T) {
 	for want, cases := range map[string][]string{
 		"INT8":        {"1|-2|0", "1||NA|\\N", "20260329"},
-		"NUMERIC":     {"1|2.50", "0.5|1e-05", "1.234,5|2,25", "1,234.5", "99999999999999999999", "1.5|NaN"},
+		"NUMERIC":     {"1|2.50", "0.5|1e-05", "1.234,5|2,25", "1,234.5", "99999999999999999999", "1.5|NaN", "1e3|983.8", "983.8|1E3"},
 		"BOOL":        {"true|FALSE|"},
 		"DATE":        {"2026-03-29|NULL", "29.03.2026", "3/29/2026|1/2/2026", "29 Mar 2026"},
 		"TIME":        {"01:30:00"},
 		"TIMESTAMP":   {"2026-03-29 01:30:00|2026-03-30", "2026-03-29T01:30:00.5", "3/29/2026 1:30 PM"},
 		"TIMESTAMPTZ": {"2026-03-29T01:30:00Z|2026-03-29 01:30:00+02"},
 		"TEXT": {
-			"10115|01067", "+4930123", "12e4", "1|x", "|", "NA", "NO|YES", "Nan|Bob", "192.168.100.200", "1.2.3", "01/02/2026", "2026-02-30", "99:00:00",
+			"10115|01067", "+4930123", "12e4", "7|12e4", "1|x", "|", "NA", "NO|YES", "Nan|Bob", "192.168.100.200", "1.2.3", "01/02/2026", "2026-02-30", "99:00:00",
 			"2026-03-29T01:30:00Z|2026-03-29T01:30:00", "1|true",
 		},
 	} {
@@ -86,7 +86,7 @@ func TestColumns_ACodeAfterTheSampleFails(t *testing.T) {
 		{"json", `{"v":1.5}`, `{"v":"%s"}`},
 	} {
 		for value, isCode := range map[string]bool{
-			"007": true, "-01": true, "01.5": true, "+49": true, "12E4": true,
+			"007": true, "-01": true, "01.5": true, "+49": true, "12E4": false,
 			"0": false, "-0.5": false, "700": false, "1e-05": false, "1.5e4": false, "NaN": false,
 		} {
 			r := newRig(t)

@@ -2,6 +2,7 @@ package filesource
 
 import (
 	"bytes"
+	"cmp"
 	"regexp"
 	"slices"
 	"strconv"
@@ -16,6 +17,10 @@ type guesses struct {
 	byName map[string]*guess
 	// allText is set if the format writes numbers and booleans as text.
 	allText bool
+	// shortYears is set if date-order says how to read a date such as 01/02/26.
+	shortYears bool
+	// `place` is the place of the current row.
+	place rows.Place
 }
 
 // A guess is the narrowest kind for the values of a column so far.
@@ -24,6 +29,11 @@ type guess struct {
 	// `kind` is String until hasValue is set. isSpelled is set if it rests on how some text looks.
 	kind                rows.Kind
 	hasValue, isSpelled bool
+	// `cells` counts the values of each kind, and `exponents` those such as 1e3, which may be numbers or codes.
+	cells     [rows.Row + 1]tally
+	exponents tally
+	// `rejection` says why the format has refused the kind that the values looked like.
+	rejection string
 }
 
 func (g *guesses) column(name string) *guess {
@@ -47,30 +57,53 @@ func (g *guesses) seePartition(values []rows.PartitionValue) {
 			continue
 		}
 		if c := g.column(v.Column); v.Text != rows.NullPartition {
-			c.see(rows.Quote(v.Text), true)
+			g.see(c, rows.Quote(v.Text), true)
 		}
 	}
 }
 
 var nullWords = []string{"", "na", "n/a", "#n/a", "null", `\\n`}
 
-// `see` widens the guess for one JSON value. Unless allText is set, a string is never a number or a boolean.
-func (c *guess) see(v rows.Value, allText bool) {
+// enoughText is the number of cells of text after which the other cells of a column no longer matter.
+const enoughText = 1000
+
+// `see` widens a guess for one JSON value. Unless allText is set, a string is never a number or a boolean.
+func (g *guesses) see(c *guess, v rows.Value, allText bool) {
+	var kind rows.Kind
 	switch {
 	case v.IsNull():
+		return
 	case v[0] == '{' || v[0] == '[':
-		c.widen(rows.JSON)
-	case c.hasValue && c.kind == rows.String:
+		kind = rows.JSON
+	case c.cells[rows.String].count >= enoughText:
+		return
 	case v[0] == 't' || v[0] == 'f':
-		c.widen(rows.Boolean)
+		kind = rows.Boolean
 	case !v.IsText():
-		c.widen(kindOfNumber(string(v)))
+		kind = kindOfNumber(string(v))
 	default:
 		text := string(bytes.ToLower(bytes.TrimSpace(v.Unquoted())))
 		c.isSpelled = true
-		if !slices.Contains(nullWords, text) {
-			c.widen(kindOfText(text, allText))
+		if slices.Contains(nullWords, text) {
+			return
 		}
+		if g.shortYears {
+			text = shortDate.ReplaceAllLiteralString(text, "2000-01-01")
+		}
+		if kind = kindOfText(text, allText); kind == rows.String && allText && bareExponent.MatchString(text) {
+			c.exponents.add(g.place, v)
+			return
+		}
+	}
+	c.cells[kind].add(g.place, v)
+	c.widen(kind)
+}
+
+// settle decides about cells such as 1e3. They are numbers among decimals, and codes otherwise.
+func (c *guess) settle() {
+	if text := &c.cells[rows.String]; c.exponents.count > 0 && c.kind != rows.Decimal {
+		*text = tally{text.count + c.exponents.count, cmp.Or(text.first, c.exponents.first)}
+		c.widen(rows.String)
 	}
 }
 
@@ -106,6 +139,8 @@ var (
 	// looksLikeNumber leaves out leading zeros and plus signs, which postal codes and telephone numbers need, and codes such as 12e4.
 	looksLikeNumber = regexp.MustCompile(`^-?((0|[1-9]\d*)([.,]\d+(e\d{1,3})?)?(e[-+]\d{1,3})?|\.\d+|` +
 		`[1-9]\d{0,2}(([,']\d{3})+(\.\d+)?|(\.\d{3}){1,2}|([. ]\d{3})+,\d+))$`)
+	bareExponent     = regexp.MustCompile(`^-?[1-9]\d*e\d{1,3}$`)
+	shortDate        = regexp.MustCompile(`^(\d\d?/\d\d?/|\d\d-\d\d-|\d\d\.\d\d\.|\d\d?-[a-z]{3}-)\d\d\b`)
 	temporalPatterns = []struct {
 		*regexp.Regexp
 		kind rows.Kind

@@ -78,6 +78,9 @@ func newSource(spec connector.Spec, env *connector.Env) (_ *fileSource, err erro
 	if fileformat.SetRowType(s.format, spec.RowType) == nil && spec.Properties["columns"] == "" {
 		s.EventTime = s.spelledAsFields(spec.RowType)
 	}
+	if err := s.declareTable(); err != nil {
+		return nil, err
+	}
 	s.markInferred()
 	if n := len(spec.Topics); n == 0 || n > maxPaths {
 		return nil, fmt.Errorf("a file source must have 1 to %d paths, got %d; use a pattern for more files", maxPaths, n)
