@@ -69,7 +69,7 @@ class _CheckedRows(_Rows):
     def _checked_row(self, value: Any) -> Any:
         if type(value) is not self._kind:
             raise JobProgramError(
-                f"a query expected {self._kind.__name__}, but got {type(value).__name__}: name the class with SqlInput(stream, Order)"
+                f"a query expected {self._kind.__name__}, but got {type(value).__name__}: write SqlInput(stream, Order)"
             )
         return to_row(value)
 
@@ -120,7 +120,8 @@ def _add_input(env: Graph, uid: str, name: str, given: DataStream | SqlInput) ->
     if any(map(is_provisional, stream._inputs)):
         stream = stream.final(uid=f"{uid}-final")
     edges = [
-        Input(part.node, tag=part.tag, crossing=_CheckedRows(uid, inferred) if inferred else _Rows(uid)) for part in stream._inputs
+        Input(part.node, tag=part.tag, crossing=_CheckedRows(uid, inferred) if inferred else _Rows(uid))
+        for part in stream._inputs
     ]
     return _declare(env, uid, "sql-input", properties, edges)
 
