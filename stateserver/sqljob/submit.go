@@ -48,6 +48,7 @@ func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_
 	if err != nil && !r.GetRemove() && !r.GetServe() {
 		return nil, refuse(err, r.GetText())
 	}
+	awaitVersion(ctx, s.cfg.Node())
 	x, err := newSubmission(ctx, s.cfg.Node(), r, cmp.Or(r.GetName(), name, fmt.Sprintf("select-%.4x", sha256.Sum256([]byte(r.GetRequestId())))))
 	if err != nil {
 		return nil, err

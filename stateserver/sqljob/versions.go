@@ -1,16 +1,21 @@
 package sqljob
 
 import (
+	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protopath"
 	"google.golang.org/protobuf/reflect/protorange"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/backoff"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
 
 // A node of release 0.4.0 can run a plan whose fields have numbers below firstLaterField, and whose functions are in these ranges.
@@ -18,6 +23,26 @@ const firstLaterField = 50
 
 var releasedFunctions = [][2]uint64{
 	{1, 28}, {60, 64}, {100, 152}, {200, 240}, {300, 315}, {400, 439}, {500, 518}, {900, 923},
+}
+
+// raiseWait is how long a submission waits for a single node to raise the cluster version.
+const raiseWait = 10 * time.Second
+
+// awaitVersion lets a single node finish its upgrade. The node of --local gets its script at once, and stops if that is refused.
+func awaitVersion(ctx context.Context, node Node) {
+	ctx, cancel := context.WithTimeout(ctx, raiseWait)
+	defer cancel()
+	isDue := func() (due bool) {
+		node.Link().Read(func(view *coordinator.View, _ *keyed.Store) {
+			due = len(view.NodeRecords()) == 1 && view.ClusterVersion() < node.Link().Versions().Max
+		})
+		return due
+	}
+	for isDue() {
+		if backoff.Sleep(ctx, lookPause) != nil {
+			return
+		}
+	}
 }
 
 // checkVersion refuses a plan that a node of the cluster might misread.
