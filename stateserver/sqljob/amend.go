@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -78,19 +79,20 @@ func (a *amendments) amend(ctx context.Context, one *stored) (bool, error) {
 		because = fmt.Sprintf("the topic %s is not read from its first offset, so %s cannot be computed again. ", topics[0], r.Name)
 	}
 	const otherwise = "give the new query another view, or replace the results with --rebuild --accept-loss"
-	amended, err := a.amender.Amend(a.base.plan, one.plan)
-	switch {
+	amended, sharedErr := a.amender.Amend(a.base.plan, one.plan)
+	alone, err := plan.Amender{Same: sameState}.Amend(a.before.plan, one.plan) // its effects include those of shared operators
+	switch err := cmp.Or(err, sharedErr); {
 	case err != nil:
 		return false, fmt.Errorf("%sThe state of %s does not fit the new query: %w. You can %s", because, r.Name, err, otherwise)
-	case amended.Caveat != "" && !consents:
-		return false, fmt.Errorf("%sIt can continue with its rows, but %s. Accept that with --keep-history, %s", because, amended.Caveat, otherwise)
+	case alone.Caveat != "" && !consents:
+		return false, fmt.Errorf("%sIt can continue with its rows, but %s. Accept that with --keep-history, %s", because, alone.Caveat, otherwise)
 	}
 	if err := a.checkBacklog(ctx, r); err != nil {
 		return false, err
 	}
 	a.base.plan = amended.Plan
 	a.amender.Settled = append(a.amender.Settled, r)
-	a.effects = append(a.effects, strings.Join(append([]string{r.Name + " keeps its history, and continues with the new query"}, amended.Effects...), "; "))
+	a.effects = append(a.effects, strings.Join(append([]string{r.Name + " keeps its history, and continues with the new query"}, alone.Effects...), "; "))
 	return true, nil
 }
 
