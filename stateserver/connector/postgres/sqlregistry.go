@@ -174,7 +174,7 @@ func (r *Registry) get(ctx context.Context, to any, sql string, args ...string) 
 // Table says what has become of the table of a result.
 type Table struct {
 	// Planned is the name in the script, and Name the present one. Both are qualified and quoted.
-	Planned, Name string
+	Planned, Name        string
 	Owned, Keyed, Exists bool
 	// Job is the job that has created the table of a view, or empty.
 	Job string
