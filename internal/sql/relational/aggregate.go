@@ -21,6 +21,9 @@ type aggregate struct {
 	arguments []*bag
 	// `collects` is set if any call is a collection.
 	collects bool
+	// `owed` has the keys of the groups whose result has been retracted, and is computed again at the step. `stepping` is set during a step.
+	owed     map[string]bool
+	stepping bool
 	// `marked` is the result of markedCalls. `marks` and marksAt belong to the current batch.
 	marked  callSet
 	marks   []mark
@@ -35,6 +38,7 @@ func newAggregate(n *node) (a *aggregate, err error) {
 	spec := n.spec.GetAggregate()
 	a = &aggregate{node: n, horizon: n.horizons[0], arguments: make([]*bag, len(spec.GetCalls()))}
 	a.collects = slices.ContainsFunc(spec.GetCalls(), expr.Collects)
+	a.owed = map[string]bool{}
 	a.marked = markedCalls(n.spec)
 	for i := range spec.GetCalls() {
 		if !hasOwnState(n.spec, i) {
@@ -122,7 +126,7 @@ func (a *aggregate) group(key []byte, row value.Row, at int64) (*group, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !a.horizon.isFinal() {
+	if !a.horizon.isFinal() && !a.owed[string(key)] {
 		g.emitted = a.outcome(g)
 	}
 	if g.emitted.exists { // the row was emitted without the calls that have been added since
@@ -235,7 +239,12 @@ func (a *aggregate) step(uint64) error {
 			return err
 		}
 	}
+	a.stepping = true
+	defer func() { a.stepping = false }()
 	if err := a.flush(); err != nil {
+		return err
+	}
+	if err := a.emitOwed(); err != nil {
 		return err
 	}
 	return a.horizon.fire(a.endStored)
@@ -317,6 +326,9 @@ func (a *aggregate) flushGroup(g *group) error {
 	}
 	if err := a.store(g, now.exists && !dead); err != nil || a.horizon.isFinal() && !dead {
 		return err
+	}
+	if a.owed[string(g.key)] {
+		now = outcome{}
 	}
 	if now.exists == g.emitted.exists && now.err == nil && g.emitted.err == nil && slices.Equal(now.row, g.emitted.row) {
 		return nil

@@ -3,6 +3,8 @@ package relational
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -14,6 +16,8 @@ type collection struct {
 	changes []expr.Copies
 	value   value.Value
 	err     error
+	// `size` is the memory of the elements at the last computation.
+	size int
 }
 
 // Add implements expr.Accumulator. It copies the element, because a slice of a slab would keep far more alive than is counted.
@@ -55,6 +59,9 @@ func (a *aggregate) expectElements(changed []*group) {
 
 // collect completes the emitted row of a group, stores the changes of its collections, and computes their results.
 func (a *aggregate) collect(g *group) error {
+	if a.stepping {
+		delete(a.owed, string(g.key))
+	}
 	for i := 0; a.collects && i < len(g.accumulators); i++ {
 		c, ok := g.accumulators[i].(*collection)
 		if !ok || !g.knows(i) {
@@ -70,10 +77,29 @@ func (a *aggregate) collect(g *group) error {
 		if err := c.store(a.arguments[i], g.key); err != nil {
 			return err
 		}
-		if a.horizon.isFinal() && !a.horizon.isDead(g.time) {
+		if !a.stepping && a.horizon == nil && c.size > min(largeGroupBytes, a.chain.host.BufferBytes()) {
+			a.owed[string(g.key)] = true
+		}
+		if a.owed[string(g.key)] || a.horizon.isFinal() && !a.horizon.isDead(g.time) {
 			continue
 		}
 		if err := c.compute(a, i, g.key); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// largeGroupBytes is the size above which a collection is computed only at steps, and not each time that memory is short.
+const largeGroupBytes = 256 << 10
+
+// emitOwed emits the results that were put off until the step.
+func (a *aggregate) emitOwed() error {
+	for _, key := range slices.Sorted(maps.Keys(a.owed)) {
+		if _, err := a.group([]byte(key), nil, never); err != nil {
+			return err
+		}
+		if err := a.flush(); err != nil {
 			return err
 		}
 	}
@@ -129,6 +155,7 @@ func (c *collection) compute(a *aggregate, i int, key []byte) error {
 	if err == nil {
 		c.value, c.err = a.chain.collect(a.groups.calls[i].AggregateCall, all)
 	}
+	c.size = size
 	meter.Restore(used)
 	a.chain.noteTexts(c.value.Size())
 	return cmp.Or(err, meter.Use(c.value.Size()), a.chain.fatal)
