@@ -203,6 +203,7 @@ func (s *State) commit() error {
 			return err
 		}
 		t.room.took(bytes, ops)
+		t.noteUse(bytes, 0)
 	}
 	return nil
 }

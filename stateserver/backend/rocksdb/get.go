@@ -114,6 +114,9 @@ func (l *lookup) read(s *State) (err error) {
 		}
 		err = g.Wait()
 	}
+	for _, t := range s.trees {
+		t.noteUse(0, uint64(len(l.keys)))
+	}
 	found := 0
 	for _, r := range l.rows {
 		if r.worker != nil {

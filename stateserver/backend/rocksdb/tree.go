@@ -27,6 +27,8 @@ type tree struct {
 	batch         *pebble.Batch
 	room          room
 	readerOptions sstable.ReaderOptions
+	// `loading` is nil without Spec.FewChanges.
+	loading *loading
 	// inLastCut holds the tables of the last cut, or the tables that were restored.
 	inLastCut []*table
 	// abandoned is set if Pebble was interrupted in the middle of an operation, so that closing the database would block forever.
@@ -68,6 +70,8 @@ func (s *State) openTree(t *tree) error {
 	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, memTable, s.baseLevel()
 	if s.fewChanges {
 		tuneForFewChanges(o)
+		t.loading = newLoading()
+		o.Experimental.CompactionScheduler = t.loading
 	}
 	o.ReadOnly, o.DisableTableStats = s.readOnly && t.restored, s.readOnly
 	t.readerOptions, t.room = readerOptions(o), newRoom(memTable)

@@ -1,0 +1,49 @@
+package rocksdb
+
+import "time"
+
+const (
+	// A tree is being loaded while it gets a quarter of a memtable within each loadingPause, and loadBytesPerRead for each key that is read.
+	loadingPause, loadBytesPerRead = 15 * time.Second, 512
+	// Compactions run in any case once level 0 has deepLevel overlapping flushes, until it is down to shallowLevel.
+	deepLevel, shallowLevel = 48, 8
+)
+
+// loading postpones the compactions of a tree that is written much and hardly read. They would only speed up reads, and would copy the
+// same data again for each level.
+type loading struct {
+	scheduler
+	// `written` counts bytes and `read` keys, since the time `since`.
+	written, read uint64
+	since         time.Time
+	deep          bool
+}
+
+func newLoading() *loading {
+	return &loading{scheduler: scheduler{wake: make(chan struct{}, 1)}, since: time.Now()}
+}
+
+// noteUse counts written bytes and keys that were read, and now and then decides whether the tree is being loaded.
+func (t *tree) noteUse(written, read uint64) {
+	l := t.loading
+	if l == nil {
+		return
+	}
+	l.written += written
+	l.read += read
+	if max(l.written, l.read*loadBytesPerRead) < t.room.most/4 {
+		return
+	}
+	var until *time.Time
+	if l.written > l.read*loadBytesPerRead && time.Since(l.since) < loadingPause {
+		depth := t.db.Metrics().Levels[0].Sublevels
+		l.deep = depth >= deepLevel || l.deep && depth > shallowLevel
+		if !l.deep {
+			until = new(time.Now().Add(loadingPause))
+		}
+	}
+	l.until.Store(until)
+	l.written = 0
+	l.read = 0
+	l.since = time.Now()
+}
