@@ -26,6 +26,9 @@ var passes = []pass{
 	// Conditions move down, and inner joins get their order.
 	//	a, b WHERE a.k = b.k AND x > 0  →  (a WHERE x > 0) JOIN b ON a.k = b.k
 	{"push", func(r *rewriter, n *logical.Node) *logical.Node { return r.push(n, nil) }},
+	// Joins that several queries have in common get the columns of all.
+	//	SELECT x FROM a JOIN b; SELECT y FROM a JOIN b  →  both over Shared (a JOIN b)
+	{"share", (*rewriter).shareJoins},
 	// Unused columns and calls go, and so do Named and Shared.
 	//	SELECT k FROM (SELECT k, sum(x) FROM a GROUP BY k)  →  SELECT k FROM a GROUP BY k
 	{"prune", func(_ *rewriter, n *logical.Node) *logical.Node { return narrowQuery(n) }},
@@ -79,6 +82,8 @@ type rewriter struct {
 	subqueryRemover *unnester
 	// now returns the result of fixedNow. It must not be called while subqueries hide tables.
 	now func() *planv1.Expr
+	// commonJoins is nil until shareJoins has searched the script.
+	commonJoins []*commonJoin
 	// shared has the result of lift for each shared node.
 	shared map[*logical.Node]*logical.Node
 }
