@@ -29,6 +29,8 @@ type PrivateNode struct {
 	DataRoots []string
 	// Metrics is the address of the node's metrics, or empty for a free port on loopback.
 	Metrics string
+	// Flags are further flags of the node.
+	Flags []string
 	// Unneeded is asked when the node has stopped, and reports whether to remove its directory. It may be nil.
 	Unneeded func() bool
 }
@@ -136,6 +138,7 @@ func (a *App) startLocal(ctx context.Context, binary string, p PrivateNode) (*no
 		return nil, err
 	}
 	c.Bound = true
+	c.Flags = append(c.Flags, p.Flags...)
 	if p.Metrics != "" {
 		c.Flags = append(c.Flags, "--metrics-listen", p.Metrics)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/internal/memlimit"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -69,8 +70,19 @@ func (c *command) withPrivateNode(ctx context.Context, dir string, use func(cont
 	_, err := os.Stat(dir)
 	c.leavesNothing = err != nil
 	node := core.PrivateNode{Dir: dir, DataRoots: c.dataRoots, Metrics: c.metrics, Quiet: true, Unneeded: func() bool { return c.leavesNothing }}
+	node.Flags = cacheFlags()
 	return c.WithPrivateNode(ctx, node, func(ctx context.Context, private *nodes.Cluster) error {
 		c.private = private
 		return use(ctx)
 	})
+}
+
+// cacheFlags keeps the cache of a private node from growing with a large machine, which it often shares with the database.
+func cacheFlags() []string {
+	const large = 6 << 30
+	chosen := os.Getenv("HOLDFAST_STATE_CACHE_SIZE") != "" || os.Getenv("HOLDFAST_MEMORY_BUDGET") != "" || os.Getenv("GOMEMLIMIT") != ""
+	if chosen || min(memlimit.Machine(), memlimit.Find().Bytes) < large {
+		return nil
+	}
+	return []string{"--state-cache-size", "512 mb"}
 }
