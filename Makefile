@@ -300,6 +300,10 @@ bench-sql-modes: ## delegating views on tenfold tables, and the database's time 
 bench-sql-serve: ## 100 served views, while they are created under pgbench and then while idle: twenty minutes
 	scripts/postgres-newest.sh go test ./integration/e2e/sql -v -run='^$$' -bench=Serve -benchtime=1x -timeout=1h -sql.views=100 $(TEST_ARGS)
 
+.PHONY: bench-sql-large
+bench-sql-large: postgres ## views of ten million orders beside a refresh, and beside pg_ivm if the server has it: half an hour
+	HOLDFAST_TEST_PATIENCE=30m go test ./integration/e2e/sql -v -run='^$$' -bench=LargeView -benchtime=1x -timeout=3h -sql.orders=10000000 $(TEST_ARGS)
+
 .PHONY: bench-sql
 bench-sql: postgres ## SQL's latency and growth, Nexmark beside Flink (FLINK_LIB), and TPC-H (TPCH_DIR) beside a refresh: an hour
 	HOLDFAST_TEST_PATIENCE=10m go test ./integration/e2e/sql -v -run='^$$' -bench=. -benchtime=1x -timeout=2h -sql.tpch='$(TPCH_DIR)' $(TEST_ARGS)

@@ -80,7 +80,7 @@ func (c *comparison) start(seed uint64) error {
 			return fmt.Errorf("the columns are %q, want %q", got, want)
 		}
 	}
-	c.job, err = relationaltest.NewWith(c.plan, seed, relational.Options{Database: c.compute})
+	c.job, err = relationaltest.NewWith(c.plan, seed, relational.Options{Database: c.compute, Bulk: seed%4 > 0})
 	return err
 }
 
@@ -118,7 +118,12 @@ func (c *comparison) feed(changes []change) error {
 	if source.Connector.GetName() != "postgres" {
 		return c.feedFiles(changes)
 	}
-	for _, change := range changes {
+	for n, change := range changes {
+		if (n+c.answers)%16 == 0 {
+			if err := c.interrupt(); err != nil {
+				return err
+			}
+		}
 		if i := slices.IndexFunc(source.Relations, func(r *planv1.Relation) bool { return r.Name == change.table }); i >= 0 {
 			if err := c.job.Feed(0, nil, change.record(source.Relations[i], i).Append(nil)); err != nil {
 				return err
@@ -126,6 +131,15 @@ func (c *comparison) feed(changes []change) error {
 		}
 	}
 	return c.job.Feed(0, nil, (&tuple.Record{Op: tuple.Open, Text: "0/1"}).Append(nil))
+}
+
+// interrupt takes a checkpoint in the middle of a transaction.
+func (c *comparison) interrupt() error {
+	if err := c.job.Feed(0, nil, (&tuple.Record{Op: tuple.Moving}).Append(nil)); err != nil {
+		return err
+	}
+	_, err := c.job.Checkpoint()
+	return err
 }
 
 func (c *comparison) check() error {

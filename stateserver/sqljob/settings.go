@@ -20,6 +20,7 @@ import (
 
 const (
 	maxPairsKey        = "sql.max-pairs"
+	workingCopyKey     = "state.working-copy.size"
 	independentKey     = "sql.independent-views"
 	delegateTimeoutKey = "sql.delegate.timeout"
 	// The settings with recoveryPrefix belong to one submission, and are not stored.
@@ -32,7 +33,7 @@ const (
 var defaultSettings = map[string]string{
 	"execution.checkpointing.interval": "1 s", "execution.checkpointing.timeout": "2 h",
 	// One subtask may have all operators of a query. The node's budget limits this size too.
-	"state.working-copy.size": "1 gb", "state.flush.max-delay": "3 s",
+	workingCopyKey: "1 gb", "state.flush.max-delay": "3 s",
 }
 
 // jobSettings are the settings of a job.
@@ -45,6 +46,8 @@ type jobSettings struct {
 	independent     bool
 	// letterPath is the directory for dead letters, or empty.
 	letterPath string
+	// setsCopy is set if the user has chosen the size of the working copy.
+	setsCopy bool
 }
 
 // interval returns the time between two checkpoints of a job that has changes.
@@ -57,6 +60,7 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 	all := maps.Clone(defaultSettings)
 	maps.Copy(all, script)
 	maps.Copy(all, overrides)
+	s.setsCopy = script[workingCopyKey] != "" || overrides[workingCopyKey] != ""
 	if text, given := all[maxPairsKey]; given {
 		delete(all, maxPairsKey)
 		if s.options.MaxPairs, err = strconv.ParseInt(text, 10, 64); err != nil || s.options.MaxPairs < 1 {

@@ -94,7 +94,8 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	if err != nil {
 		return err
 	}
-	cfg.WorkingCopyBytes = max(cfg.WorkingCopyBytes, given.CopyBytes)
+	given.options.Bulk = hasBulk(s.spec)
+	cfg.WorkingCopyBytes = max(cfg.WorkingCopyBytes, given.workingCopyBytes(found.plan))
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay
 	database := pgcompute.NewPool(ctx, s.node.Connectors().Env, given.delegateTimeout)

@@ -50,6 +50,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 			return nil, err
 		}
 	}
+	x.declareBulk(r, s.plan)
 	return r, x.addLetterSinks(ctx, r, s, given)
 }
 

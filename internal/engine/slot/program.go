@@ -189,6 +189,9 @@ func (rt *Runtime) EventTime() bool { return rt.a.assign.GetEventTime() }
 // Partitions returns the number of partitions of a co-partitioned task's source.
 func (rt *Runtime) Partitions() uint32 { return rt.a.assign.GetMaxParallelism() }
 
+// FirstKeyGroup returns the first of the subtask's own key groups.
+func (rt *Runtime) FirstKeyGroup() uint32 { return rt.a.assign.GetKeyGroupStart() }
+
 // KeyGroups returns the number of the subtask's own key groups.
 func (rt *Runtime) KeyGroups() uint32 {
 	return max(rt.a.assign.GetKeyGroupEnd()-rt.a.assign.GetKeyGroupStart(), 1)

@@ -69,6 +69,23 @@ func (t *task) Sink(operator int) (relational.Writer, error) {
 	return func(key, record []byte) error { return out.Put(&sink.Record{Key: key, Value: record}) }, err
 }
 
+// KeyGroups implements relational.Host.
+func (t *task) KeyGroups() relational.KeyGroups {
+	first := t.rt.FirstKeyGroup()
+	return relational.KeyGroups{First: first, End: first + t.rt.KeyGroups(), Total: t.rt.Partitions()}
+}
+
+// BulkState is the operator state of the [relational.BulkOperators]. A job that declares it runs with [relational.Options.Bulk].
+const BulkState = "bulk"
+
+// snapshotState names the state that has an operator's part of [relational.Chain.Snapshot].
+func (t *task) snapshotState(operator int) string {
+	if t.Plan.GetOperators()[operator].GetExpiry() == nil {
+		return BulkState
+	}
+	return HorizonsState
+}
+
 // MakeRoom implements relational.Host.
 func (t *task) MakeRoom() error { return t.rt.MakeRoom() }
 

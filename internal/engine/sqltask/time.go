@@ -141,14 +141,14 @@ func (t *task) Broadcast(operator, input int) relational.Writer {
 // Snapshot implements slot.Task.
 func (t *task) Snapshot(uint64) (all []*holdfastv1.OperatorState, _ error) {
 	for operator, data := range t.chain.Snapshot() {
-		all = append(all, &holdfastv1.OperatorState{OperatorUid: t.uid(operator), StateName: HorizonsState, Content: statevalue.AppendElement(nil, data)})
+		all = append(all, &holdfastv1.OperatorState{OperatorUid: t.uid(operator), StateName: t.snapshotState(operator), Content: statevalue.AppendElement(nil, data)})
 	}
 	return all, nil
 }
 
 // Restored implements relational.Host.
 func (t *task) Restored(operator int) (all [][]byte, _ error) {
-	for list := t.rt.OperatorState(t.uid(operator), HorizonsState); len(list) > 0; {
+	for list := t.rt.OperatorState(t.uid(operator), t.snapshotState(operator)); len(list) > 0; {
 		e, rest, err := statevalue.NextElement(list, false)
 		if err != nil {
 			return nil, err

@@ -163,7 +163,7 @@ func TestGraft_ViewsComeAndGoUnderChanges(t *testing.T) {
 			g.plan = mustCompile(t, "CREATE MATERIALIZED VIEW kept AS "+first[0]+"; CREATE MATERIALIZED VIEW v0 AS "+first[1]).Plan
 		}
 		var err error
-		g.job, err = relationaltest.NewWith(g.plan, seed, relational.Options{SideWork: 1})
+		g.job, err = relationaltest.NewWith(g.plan, seed, relational.Options{SideWork: 1, Bulk: seed%4 > 0})
 		require.NoError(t, err)
 		for range 10 {
 			g.change()

@@ -27,7 +27,9 @@ type Options struct {
 	DeadLetter func(operator int, row value.Row, cause error) error
 	// Database answers a whole batch, or returns the error that ends the attempt. It may be nil if the plan delegates nothing.
 	Database func(*catalog.Batch) error
-	// SideWork lets tests shorten the time in which a step replays rows.
+	// Bulk allows the layouts for large inputs (rules Q43 to Q45). Once it has been set for a state, it must stay set.
+	Bulk bool
+	// SideWork lets tests shorten the time in which a step replays or drains rows.
 	SideWork time.Duration
 }
 
@@ -49,6 +51,9 @@ type Chain struct {
 	work    int
 	ended   bool
 	roles   timeRoles
+	// `queues` is the result of queuingOperators. `queued` is the memory of all queues.
+	queues []bool
+	queued int
 	// `fatal` is the error of a failed write to a bag, or the refusal of memory.
 	fatal error
 	meter value.Meter
@@ -69,7 +74,7 @@ func NewChain(p *planv1.Plan, head int, host Host, options Options) (*Chain, err
 		return nil, err
 	}
 	options.MaxPairs = cmp.Or(options.MaxPairs, DefaultMaxPairs)
-	c := &Chain{plan: p, host: host, options: options, common: session, roles: rolesOf(p)}
+	c := &Chain{plan: p, host: host, options: options, common: session, roles: rolesOf(p), queues: queuingOperators(p)}
 	c.meter = value.Meter{Granted: meterStep, More: c.account}
 	session.Meter = &c.meter
 	if c.inbox.to, err = c.open(head); err != nil {
@@ -125,8 +130,13 @@ func (c *Chain) open(index int) (_ *node, err error) {
 		return nil, err
 	}
 	n.operator, err = newOperator(n)
+	if err == nil && c.hasQueue(index) {
+		n.queue, err = newQueue(n)
+	}
 	return n, err
 }
+
+func (c *Chain) hasQueue(operator int) bool { return c.options.Bulk && c.queues[operator] }
 
 // Read takes a record of the source at the chain's head.
 func (c *Chain) Read(key, record []byte) error {
@@ -233,14 +243,17 @@ func (c *Chain) Bytes() (total int) {
 	for _, size := range c.buffers {
 		total += *size
 	}
-	return total
+	return total + c.queued
 }
 
 // track registers the size of a buffer.
 func (c *Chain) track(size *int) { c.buffers = append(c.buffers, size) }
 
 // exceeds reports whether a tracked buffer of this size must be emptied.
-func (c *Chain) exceeds(size int) bool { return size > c.host.BufferBytes()/len(c.buffers) }
+func (c *Chain) exceeds(size int) bool {
+	all := c.host.BufferBytes()
+	return size > max(all-c.queued, all/2)/len(c.buffers)
+}
 
 // The host makes room after paceBytes of work, in which each row counts at least rowWork.
 const paceBytes, rowWork = 1 << 20, 512
@@ -274,8 +287,15 @@ func (c *Chain) encode(row value.Row) []byte {
 
 // entryOf returns the entry of a row whose field begins with the given prefix, which may be empty.
 func (c *Chain) entryOf(prefix []byte, row value.Row, weight int64) entry {
-	encoded := c.encode(row)
-	c.encoded = rowField(append(c.encoded[:0], prefix...), encoded)
+	c.encoded = value.AppendRow(append(c.encoded[:0], prefix...), row)
+	end := len(c.encoded)
+	if size := end - len(prefix); size <= maxInlineBytes { // the field has the row, as in rowField
+		c.encoded = append(c.encoded, byte(size))
+		field := c.bytes.clone(c.encoded)
+		return entry{field: field, row: field[len(prefix):end:end], count: weight}
+	}
+	encoded := c.bytes.clone(c.encoded[len(prefix):])
+	c.encoded = rowField(c.encoded[:len(prefix)], encoded)
 	return entry{field: c.bytes.clone(c.encoded), row: encoded, count: weight}
 }
 

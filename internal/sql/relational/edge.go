@@ -23,6 +23,8 @@ type edge struct {
 	combiner *combiner
 	// toAll is nil unless the receiver is remote, and it or a later operator has a horizon.
 	toAll Writer
+	// toQueues is nil unless the receiver is remote and has queues, all of which must hear of a hold.
+	toQueues Writer
 	// `errors` has the weights of the errors that are not sent yet.
 	errors      map[string]int64
 	key, record []byte
@@ -76,6 +78,8 @@ func (n *node) connect(receiver, input int) (err error) {
 	switch {
 	case e.remote == nil:
 		e.local.to, err = c.open(receiver)
+	case c.hasQueue(receiver):
+		e.toQueues = c.host.Broadcast(receiver, input)
 	case c.roles.waits[receiver]:
 		e.toAll = c.host.Broadcast(receiver, input)
 	}

@@ -82,6 +82,11 @@ type decoder struct {
 }
 
 func (d *decoder) int() int64 {
+	if len(d.rest) > 0 && d.rest[0] < 0x80 {
+		b := int64(d.rest[0])
+		d.rest = d.rest[1:]
+		return b>>1 ^ -(b & 1)
+	}
 	v, n := binary.Varint(d.rest)
 	if n <= 0 {
 		*d = decoder{err: errMalformed}

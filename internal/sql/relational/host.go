@@ -19,6 +19,8 @@ type Host interface {
 	Edge(operator, input int) Writer
 	// Sink returns the sink of a gate.
 	Sink(operator int) (Writer, error)
+	// KeyGroups returns the subtask's part of the keys.
+	KeyGroups() KeyGroups
 	// MakeRoom waits until state and output fit into memory again.
 	MakeRoom() error
 	// BufferBytes returns how much memory the operators of the chain may use together outside their state.

@@ -31,7 +31,7 @@ CREATE FOREIGN TABLE appended (k int) SERVER bus OPTIONS (topic 'appended');
 CREATE FOREIGN TABLE log (k int, n numeric) SERVER bus OPTIONS (topic 'log', changelog 'true');
 `
 
-// shop is a database with the table t.
+// shop is a database with the tables t and `named`, whose key is text.
 type shop struct {
 	catalog.Catalog
 }
@@ -52,11 +52,14 @@ func (shopDatabase) Info() catalog.Info {
 }
 
 func (shopDatabase) Table(_ context.Context, _, name string) (*catalog.Table, error) {
-	if name != "t" {
+	if name != "t" && name != "named" {
 		return nil, nil
 	}
 	integer, text := value.TypeOf(planv1.Kind_KIND_INT4), value.TypeOf(planv1.Kind_KIND_TEXT)
 	columns := []*planv1.Column{{Name: "id", Type: integer, NotNull: true}, {Name: "s", Type: text}}
+	if name == "named" {
+		columns[0].Type = text
+	}
 	return &catalog.Table{Schema: "public", Name: name, Columns: columns, Key: []uint32{0}, PrimaryKey: []uint32{0}}, nil
 }
 

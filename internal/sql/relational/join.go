@@ -1,25 +1,45 @@
 package relational
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+)
 
 // join keeps the rows of both sides under their keys. A row of an outer side is stored with the number of its partners.
 type join struct {
 	pairs
 	stored        [2]*bag
+	last          [2]*lastValue
 	entries       []entry
 	own, opposite []Ref
+	probe         probe
+	// `visit` is `match`, bound once.
+	visit func(field, data []byte) (bool, error)
+}
+
+// probe is the row whose partners are being visited.
+type probe struct {
+	delta
+	side     int
+	partners int64
 }
 
 func newJoin(n *node) (j *join, err error) {
 	j = &join{}
+	j.visit = j.match
 	if j.pairs, err = newPairs(n, n.spec.GetAppends()); err != nil {
 		return nil, err
 	}
 	if j.stored[left], err = n.bag(leftState); err != nil {
 		return nil, err
 	}
-	j.stored[right], err = n.bag(rightState)
-	return j, err
+	if j.stored[right], err = n.bag(rightState); err != nil {
+		return nil, err
+	}
+	if n.chain.hasQueue(n.index) { // it sorts the rows by key
+		j.last = [2]*lastValue{j.stored[left].keepLast(), j.stored[right].keepLast()}
+	}
+	return j, nil
 }
 
 func (j *join) step(uint64) error { return nil }
@@ -31,8 +51,11 @@ func (j *join) process(side int, deltas []delta) error {
 	for _, d := range deltas {
 		e := j.chain.entryOf(nil, d.row, d.weight)
 		j.entries = append(j.entries, e)
-		if d.key != nil {
-			j.own = append(j.own, Ref{d.key, e.field})
+		if d.key == nil {
+			continue
+		}
+		j.own = append(j.own, Ref{d.key, e.field})
+		if last := len(j.opposite) - 1; last < 0 || !bytes.Equal(j.opposite[last].Key, d.key) {
 			j.opposite = append(j.opposite, Ref{Key: d.key})
 		}
 	}
@@ -48,29 +71,39 @@ func (j *join) process(side int, deltas []delta) error {
 			return err
 		}
 	}
-	return nil
+	j.probe = probe{}
+	return cmp.Or(j.last[left].store(), j.last[right].store())
 }
 
 func (j *join) apply(side int, d delta, e entry) error {
 	if d.key == nil {
 		return j.emitUnmatched(side, d.row, d.weight)
 	}
-	err := j.stored[1-side].scan(d.key, func(other entry) (bool, error) {
-		if matches, err := j.emitPair(side, d, other); !matches || err != nil {
-			return true, err
-		}
-		if j.sides[side].GetOuter() {
-			e.partners += other.count
-		}
-		return true, j.addPartners(1-side, d.key, other, d.weight)
-	})
-	if err != nil {
+	j.probe = probe{side: side, delta: d}
+	if err := j.stored[1-side].Scan(d.key, j.visit); err != nil {
 		return err
 	}
+	e.partners = j.probe.partners
 	if _, err := j.stored[side].add(d.key, e); err != nil || e.partners > 0 {
 		return err
 	}
 	return j.emitUnmatched(side, d.row, d.weight)
+}
+
+// match pairs the probe with a stored row of the other side.
+func (j *join) match(field, data []byte) (more bool, _ error) {
+	p := &j.probe
+	other, err := j.stored[1-p.side].decode(p.key, field, data)
+	if err != nil {
+		return false, err
+	}
+	if matches, err := j.emitPair(p.side, p.delta, other); !matches || err != nil {
+		return true, err
+	}
+	if j.sides[p.side].GetOuter() {
+		p.partners += other.count
+	}
+	return true, j.addPartners(1-p.side, p.key, other, p.weight)
 }
 
 // addPartners changes the partners of a stored row. A row of an outer side has nulls exactly while it has no partner.

@@ -15,6 +15,14 @@ type layout interface {
 	put(key, field, data []byte, exists bool) error
 }
 
+// packedTable is a layout that has some rows of a table in packs, and the others by themselves.
+type packedTable interface {
+	// store writes the packs that are in memory to the state.
+	store()
+	// scanPacksFrom visits the packed rows in order, from the pack of a field on. The field may be nil.
+	scanPacksFrom(field []byte, visit func(field, data []byte) (bool, error)) error
+}
+
 // plainLayout stores each field by itself.
 type plainLayout struct{ Maps }
 
@@ -34,6 +42,8 @@ func (n *node) layout(name string) (layout, error) {
 	case n.spec.GetPacked() && n.spec.GetTable() != nil && hasIntegerKey(n.chain.relationOf(n.spec)):
 		packs, err := n.chain.host.Maps(n.index, name)
 		return &rangePacks{chain: n.chain, packs: packs, rest: fields}, err
+	case n.chain.options.Bulk && n.spec.GetTable() != nil && Single(n.spec) && len(n.chain.relationOf(n.spec).GetKey()) > 0:
+		return newSortedPacks(n, name, fields)
 	}
 	return plainLayout{fields}, nil
 }

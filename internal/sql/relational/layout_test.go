@@ -58,7 +58,7 @@ func TestLayouts_BehaveAsAMapAndLeaveNothing(t *testing.T) {
 	for seed := range uint64(200) {
 		fields, values := MemoryMaps{}, MemoryMaps{}
 		ranges := &rangePacks{chain: &Chain{}, packs: fields, rest: fields}
-		for _, l := range []layout{ranges, &keyPacks{chain: &Chain{}, packs: MemoryValues{values}, large: fields}} {
+		for _, l := range []layout{ranges, &sortedPacks{rest: fields, packs: fields, pages: fields}, &keyPacks{chain: &Chain{}, packs: MemoryValues{values}, large: fields}} {
 			want := changeAtRandom(t, l, rand.New(rand.NewPCG(seed, 1)))
 			got := map[string][]byte{}
 			require.NoError(t, l.Scan(onlyKey, func(field, data []byte) (bool, error) {

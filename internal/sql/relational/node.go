@@ -90,6 +90,8 @@ type node struct {
 	spec     *planv1.Operator
 	session  *value.Session
 	edges    []*edge
+	// `queue` takes the input in place of the operator. It may be nil.
+	queue *queue
 	// `reports` has what the sources have said about the next barrier.
 	reports []report
 	// `horizons` has one element for each side. Time does not advance at the steps up to the checkpoint `stalled`.
@@ -142,7 +144,7 @@ func (n *node) endStep(checkpoint uint64) error {
 	if n.stalled < checkpoint {
 		n.moveHorizons()
 	}
-	if err := n.operator.step(checkpoint); err != nil {
+	if err := n.stepOperator(checkpoint); err != nil {
 		return blame(n.spec.GetBuild(), err)
 	}
 	for _, e := range n.edges {
@@ -152,6 +154,17 @@ func (n *node) endStep(checkpoint uint64) error {
 	}
 	n.reports = slices.DeleteFunc(n.reports, func(r report) bool { return r.checkpoint <= checkpoint })
 	return nil
+}
+
+func (n *node) stepOperator(checkpoint uint64) error {
+	if n.queue == nil {
+		return n.operator.step(checkpoint)
+	}
+	if err := n.queue.step(checkpoint); err != nil {
+		return err
+	}
+	defer n.queue.endStep(checkpoint)
+	return n.operator.step(checkpoint)
 }
 
 func (n *node) emit(row value.Row, weight int64) error { return n.emitTo(0, row, weight) }
@@ -266,6 +279,8 @@ type batch struct {
 	size   int
 	// `widest` is the largest size that only a wide row can have caused.
 	widest int
+	// fromQueue is set if the rows have already been counted, and have had their turn in the queue.
+	fromQueue bool
 }
 
 // add adds a delta whose row, or combined group, has the given size.
@@ -289,8 +304,7 @@ func (b *batch) flush() error {
 			return err
 		}
 	}
-	b.to.in += uint64(len(b.deltas))
-	if err := b.to.operator.process(b.side, b.deltas); err != nil {
+	if err := b.process(); err != nil {
 		return blame(b.to.spec.GetBuild(), err)
 	}
 	work := b.size + rowWork*len(b.deltas)
@@ -298,4 +312,15 @@ func (b *batch) flush() error {
 	b.deltas = b.deltas[:0]
 	b.size = 0
 	return c.pace(work)
+}
+
+func (b *batch) process() error {
+	if b.fromQueue {
+		return b.to.operator.process(b.side, b.deltas)
+	}
+	b.to.in += uint64(len(b.deltas))
+	if b.to.queue != nil {
+		return b.to.queue.process(b.side, b.deltas)
+	}
+	return b.to.operator.process(b.side, b.deltas)
 }

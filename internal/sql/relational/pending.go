@@ -5,6 +5,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/keysort"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -16,6 +17,8 @@ type pending struct {
 	chain  *Chain
 	key    []byte
 	stored *bag
+	// `runs` takes large buffers in place of `stored`. It is nil without Options.Bulk, and until `inspected` is set.
+	runs *runs
 	// `highest` is a field after which the state has none. It is nil if the state is empty, and is valid once `inspected` is set.
 	highest   []byte
 	inspected bool
@@ -43,9 +46,9 @@ func (p *pending) add(entries []entry) error {
 
 // take empties the buffer, and returns the sum of each field in order.
 func (p *pending) take() []entry {
-	slices.SortFunc(p.entries, func(a, b entry) int { return bytes.Compare(a.field, b.field) })
-	sums := p.entries[:0]
-	for _, e := range p.entries {
+	sums := make([]entry, 0, len(p.entries))
+	for _, place := range keysort.Order(new(keysort.Room), len(p.entries), func(i uint32) []byte { return p.entries[i].field }, nil) {
+		e := p.entries[place.Index]
 		if last := len(sums) - 1; last >= 0 && bytes.Equal(sums[last].field, e.field) {
 			sums[last].count += e.count
 		} else {
@@ -58,11 +61,16 @@ func (p *pending) take() []entry {
 }
 
 // inspect finds out whether an earlier attempt has left rows.
-func (p *pending) inspect() error {
+func (p *pending) inspect() (err error) {
 	if p.inspected {
 		return nil
 	}
 	p.inspected = true
+	if p.chain.options.Bulk {
+		if p.runs, err = loadRuns(p.stored.node, p.key); err != nil {
+			return err
+		}
+	}
 	return p.stored.Scan(p.key, func(_, _ []byte) (bool, error) {
 		p.highest = bytes.Repeat([]byte{math.MaxUint8}, 2*maxSortBytes)
 		return false, nil
@@ -74,7 +82,11 @@ func (p *pending) store() error {
 	if err := p.inspect(); err != nil {
 		return err
 	}
-	for entries := range slices.Chunk(p.take(), batchRows) {
+	rest, err := p.storeRun(p.take())
+	if err != nil {
+		return err
+	}
+	for entries := range slices.Chunk(rest, batchRows) {
 		expected := make([]Ref, len(entries))
 		for i, e := range entries {
 			expected[i] = Ref{p.key, e.field}
@@ -87,6 +99,21 @@ func (p *pending) store() error {
 		}
 	}
 	return nil
+}
+
+// storeRun stores sorted entries as a run, unless they are few or wide. It returns the others.
+func (p *pending) storeRun(entries []entry) (rest []entry, _ error) {
+	if p.runs == nil || len(entries) <= min(batchRows, p.chain.host.BufferBytes()/maxPackBytes) {
+		return entries, nil
+	}
+	for _, e := range entries {
+		if len(e.row) >= blockBytes {
+			rest = append(rest, e)
+		} else if _, err := p.runs.add(e); err != nil {
+			return nil, err
+		}
+	}
+	return rest, p.runs.endRun()
 }
 
 // storeEntry reads nothing while fields rise, as they do in the first reading of a table.
@@ -126,7 +153,7 @@ func (p *pending) scan(key []byte, visit visitor) error {
 	if err := p.inspect(); err != nil {
 		return err
 	}
-	if p.highest == nil {
+	if p.highest == nil && p.runs.isEmpty() {
 		for _, e := range p.take() {
 			if _, err := visit(e); err != nil {
 				return err
@@ -138,8 +165,19 @@ func (p *pending) scan(key []byte, visit visitor) error {
 		return err
 	}
 	p.highest = nil
-	return p.stored.scan(key, func(e entry) (bool, error) {
+	merged, err := p.runs.takeAll()
+	if err != nil {
+		return err
+	}
+	err = p.stored.scan(key, func(e entry) (bool, error) {
 		p.stored.remove(key, e)
-		return visit(e)
+		if err := merged.visitBefore(e.field, visit); err != nil {
+			return false, err
+		}
+		return true, merged.visitSum(e, visit)
 	})
+	if err != nil {
+		return err
+	}
+	return merged.visitBefore(nil, visit)
 }

@@ -169,15 +169,15 @@ func (s *rowSlice) covers(r storedRow) bool {
 // rowsAfter returns the rows that follow a field, in order and without a gap. It returns none only at the end.
 func (t *table) rowsAfter(field []byte) ([]storedRow, error) {
 	single, packed := &rowSlice{after: field}, &rowSlice{after: field}
-	err := t.cursors.ScanAfter(onlyKey, field, single.add)
-	ranges, hasPacks := t.stored.layout.(*rangePacks)
+	err := t.unpacked.ScanAfter(onlyKey, field, single.add)
+	packs, hasPacks := t.stored.layout.(packedTable)
 	if err != nil || !hasPacks {
 		return single.rows, err
 	}
-	if err := ranges.scanPacksFrom(field, packed.add); err != nil || len(single.rows) == 0 {
+	if err := packs.scanPacksFrom(field, packed.add); err != nil || len(single.rows) == 0 {
 		return packed.rows, err
 	}
 	rows := slices.DeleteFunc(slices.Concat(single.rows, packed.rows), func(r storedRow) bool { return !single.covers(r) || !packed.covers(r) })
-	slices.SortFunc(rows, func(a, b storedRow) int { return bytes.Compare(a.field, b.field) })
-	return rows, nil
+	slices.SortStableFunc(rows, func(a, b storedRow) int { return bytes.Compare(a.field, b.field) })
+	return slices.CompactFunc(rows, func(a, b storedRow) bool { return bytes.Equal(a.field, b.field) }), nil // a single row hides a packed one
 }

@@ -51,6 +51,9 @@ func (g *buildGate) sweep() error {
 }
 
 func (g *buildGate) sweepBuild(number int64) (done bool, _ error) {
+	if done, err := g.sweepRuns(number); !done || err != nil {
+		return false, err
+	}
 	done = true
 	for state, key := range map[string][]byte{pendingState: resultKey(number), copiesState: resultKey(number), errorsState: errorsKey(number)} {
 		stored, err := g.bag(state)
@@ -72,4 +75,12 @@ func (g *buildGate) sweepBuild(number int64) (done bool, _ error) {
 		}
 	}
 	return true, nil
+}
+
+func (g *buildGate) sweepRuns(number int64) (done bool, _ error) {
+	r, err := loadRuns(g.node, resultKey(number))
+	for more := true; more && err == nil && !r.isEmpty(); more = g.chain.hasTime() {
+		err = r.dropBlock()
+	}
+	return r.isEmpty(), err
 }

@@ -62,6 +62,7 @@ type table struct {
 	relation *planv1.Relation
 	keyed    bool
 	stored   *bag
+	unpacked Maps
 	expected []Ref
 	fields   [][]byte
 	// `replays` has the unfinished replays. `cursors` is nil until they have been loaded.
@@ -71,8 +72,12 @@ type table struct {
 
 func newTable(n *node) (*table, error) {
 	relation := n.chain.relationOf(n.spec)
+	unpacked, err := n.chain.host.Maps(n.index, rowsState)
+	if err != nil {
+		return nil, err
+	}
 	stored, err := n.bag(rowsState)
-	return &table{node: n, relation: relation, keyed: len(relation.GetKey()) > 0, stored: stored}, err
+	return &table{node: n, relation: relation, keyed: len(relation.GetKey()) > 0, stored: stored, unpacked: unpacked}, err
 }
 
 func (t *table) process(_ int, deltas []delta) error {
@@ -95,7 +100,9 @@ func (t *table) process(_ int, deltas []delta) error {
 	t.stored.Expect(t.expected)
 	if ranges, ok := t.stored.layout.(*rangePacks); ok {
 		ranges.expectRanges(t.fields)
-		defer ranges.store()
+	}
+	if packs, ok := t.stored.layout.(packedTable); ok {
+		defer packs.store()
 	}
 	for i, d := range deltas {
 		if err := t.apply(d.key, t.fields[i], unpackChange(d.row)); err != nil {
@@ -108,11 +115,7 @@ func (t *table) process(_ int, deltas []delta) error {
 func (t *table) apply(key, field []byte, c change) error {
 	switch {
 	case c.op == tuple.Clear:
-		return t.stored.scan(key, func(e entry) (bool, error) {
-			t.stored.remove(key, e)
-			t.address(e.field)
-			return true, t.emitEncoded(e.row, -e.count)
-		})
+		return t.clear(key)
 	case c.op == tuple.Insert && t.keyed:
 		return t.put(key, entry{field: field}, c.row)
 	case c.oldField != "" && c.oldField != string(field):
@@ -131,6 +134,40 @@ func (t *table) apply(key, field []byte, c change) error {
 		return err
 	}
 	return t.put(key, old, c.row)
+}
+
+// clear retracts and removes all rows.
+func (t *table) clear(key []byte) error {
+	if packs, ok := t.stored.layout.(*sortedPacks); ok {
+		return t.clearSorted(packs)
+	}
+	return t.stored.scan(key, func(e entry) (bool, error) {
+		t.stored.remove(key, e)
+		t.address(e.field)
+		return true, t.emitEncoded(e.row, -e.count)
+	})
+}
+
+func (t *table) clearSorted(packs *sortedPacks) error {
+	rows, err := t.rowsAfter(nil)
+	for ; len(rows) > 0 && err == nil; rows, err = t.rowsAfter(rows[len(rows)-1].field) {
+		for _, stored := range rows {
+			e, err := t.stored.decode(onlyKey, stored.field, stored.data)
+			if err != nil {
+				return err
+			}
+			t.removed += uint64(len(e.field) + len(e.row))
+			t.stored.replacePieces(onlyKey, e, nil)
+			t.address(e.field)
+			if err := t.emitEncoded(e.row, -e.count); err != nil {
+				return err
+			}
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return packs.clear(t.chain)
 }
 
 // move replaces a row by one with another field.

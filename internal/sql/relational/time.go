@@ -156,6 +156,7 @@ func (e *edge) sendStall(checkpoint uint64) error {
 // Snapshot returns what each operator with a horizon must know after a restore, at any parallelism (rule Q23).
 func (c *Chain) Snapshot() map[int][]byte {
 	all := map[int][]byte{}
+	c.snapshotBulk(all)
 	for _, n := range c.nodes {
 		for _, h := range n.horizons {
 			if h != nil {

@@ -63,6 +63,9 @@ func (e *edge) sendReport(r report) error {
 	e.record = binary.AppendVarint(e.record, int64(r.source))
 	e.record = appendSized(e.record, r.hold)
 	e.record = appendSized(e.record, r.position)
+	if e.toQueues != nil && r.hold != "" {
+		return e.toQueues(nil, e.record)
+	}
 	return e.send(nil)
 }
 

@@ -1,6 +1,7 @@
 package value
 
 import (
+	"encoding/hex"
 	"math"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -15,6 +16,8 @@ func ParseUsual(s *Session, t *planv1.Type, text []byte) (Value, bool) {
 		return Int(n), length > 0 && length == len(text) && FitsInt(t.Kind, n)
 	case planv1.Kind_KIND_NUMERIC:
 		return usualNumeric(t, text)
+	case planv1.Kind_KIND_UUID:
+		return usualUUID(text)
 	case planv1.Kind_KIND_DATE:
 		days, ok := usualDate(text)
 		return Int(days), ok && len(text) == dateLength
@@ -95,4 +98,20 @@ func usualTimestamp(zone *Zone, t *planv1.Type, text []byte) (Value, bool) {
 		return Int(zone.Instant(local)), true
 	}
 	return Int(local), string(rest) == "Z" || string(rest) == "+00" || string(rest) == "+00:00"
+}
+
+// usualUUID reads a uuid as PostgreSQL prints it.
+func usualUUID(text []byte) (Value, bool) {
+	if len(text) != 36 || text[8] != '-' || text[13] != '-' || text[18] != '-' || text[23] != '-' {
+		return Value{}, false
+	}
+	var digits [32]byte
+	copy(digits[:], text[:8])
+	copy(digits[8:], text[9:13])
+	copy(digits[12:], text[14:18])
+	copy(digits[16:], text[19:23])
+	copy(digits[20:], text[24:])
+	var id [16]byte
+	_, err := hex.Decode(id[:], digits[:])
+	return Text(string(id[:])), err == nil
 }

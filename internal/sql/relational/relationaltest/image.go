@@ -2,6 +2,7 @@ package relationaltest
 
 import (
 	"maps"
+	"slices"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -43,6 +44,14 @@ func (j *Job) Continue(image Image) error {
 
 // TakeOver continues the job with another plan without event time. It must follow a checkpoint, and forgets the written records.
 func (j *Job) TakeOver(p *planv1.Plan) error {
+	j.keepTimes()
+	for subtask, former := range j.snapshots {
+		j.snapshots[subtask] = map[int][]byte{}
+		for operator, data := range former {
+			uid := j.plan.Operators[operator].Uid
+			j.snapshots[subtask][slices.IndexFunc(p.Operators, func(o *planv1.Operator) bool { return o.Uid == uid })] = data
+		}
+	}
 	j.plan = p
 	clear(j.records)
 	return j.start()

@@ -94,6 +94,13 @@ func (s *subtask) Sink(operator int) (relational.Writer, error) {
 	return func(key, record []byte) error { return s.job.write(operator, key, record) }, nil
 }
 
+// KeyGroups implements relational.Host.
+func (s *subtask) KeyGroups() relational.KeyGroups {
+	const total = 6 // each parallelism divides it
+	each := total / len(s.job.subtasks[s.head])
+	return relational.KeyGroups{First: uint32(s.index * each), End: uint32((s.index + 1) * each), Total: total}
+}
+
 // MakeRoom implements relational.Host.
 func (s *subtask) MakeRoom() error { return nil }
 

@@ -1,0 +1,118 @@
+package relational_test
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/internal/sql/tuple"
+)
+
+// family is the table `named`, in which s begins with the id of another row.
+type family struct {
+	*testJob
+	random *rand.Rand
+	rows   map[string]string
+	next   int
+}
+
+const familyQuery = `CREATE MATERIALIZED VIEW v AS SELECT left(p.id, 5), count(c.id), coalesce(sum(length(c.s)), 0)
+	FROM named p LEFT JOIN named c ON left(c.s, 5) = left(p.id, 5) GROUP BY 1`
+
+func (f *family) send(r tuple.Record) { require.NoError(f.t, f.Feed(0, nil, r.Append(nil))) }
+
+// change mostly adds a row with the highest key. The keys are long, so that a few hundred rows fill several pages.
+func (f *family) change() {
+	f.next++
+	number := []int{f.next, f.next, f.random.IntN(f.next)}[f.random.IntN(3)]
+	id := fmt.Sprintf("%05d%0110d", number, 0)
+	padding := f.random.IntN(1200)
+	if f.random.IntN(100) == 0 {
+		padding = 70_000
+	}
+	if f.random.IntN(4) == 0 {
+		f.remove(id)
+		return
+	}
+	f.rows[id] = fmt.Sprintf("%05d%s", f.random.IntN(f.next), strings.Repeat("x", padding))
+	f.send(upsert(id, f.rows[id]))
+}
+
+func (f *family) remove(id string) {
+	delete(f.rows, id)
+	f.send(tuple.Record{Op: tuple.Delete, Old: fields(id, "")})
+}
+
+// settle goes on changing rows until the result is released, and returns the number of held steps.
+func (f *family) settle(change func()) (steps int) {
+	for ; steps < 1000; steps++ {
+		change()
+		f.send(boundary)
+		held, err := f.Checkpoint()
+		require.NoError(f.t, err)
+		if held == "" {
+			break
+		}
+	}
+	counts, lengths := map[string]int{}, map[string]int{}
+	for _, s := range f.rows {
+		counts[s[:5]]++
+		lengths[s[:5]] += len(s)
+	}
+	var want []string
+	for _, id := range slices.Sorted(maps.Keys(f.rows)) {
+		want = append(want, fmt.Sprintf("%s|%d|%d", id[:5], counts[id[:5]], lengths[id[:5]]))
+	}
+	f.expect(want...)
+	return steps
+}
+
+// Rules Q43 to Q45. Each step drains as little as it may, so that changes, restarts and rescales meet full queues.
+func TestBulk_LoadsUnderChangesAndLeavesNothing(t *testing.T) {
+	random, drained := rand.New(rand.NewPCG(1, 2)), 0
+	runWith(t, relational.Options{Bulk: true, SideWork: 1}, familyQuery, func(j *testJob) {
+		f := &family{testJob: j, random: random, rows: map[string]string{}}
+		for range 3 {
+			for range 5 {
+				if random.IntN(15) == 0 {
+					clear(f.rows)
+					f.send(tuple.Record{Op: tuple.Clear})
+				}
+				for range 40 {
+					f.change()
+				}
+				f.checkpoint("the source is")
+			}
+			drained += f.settle(f.change)
+		}
+		for id := range f.rows {
+			f.remove(id)
+		}
+		f.settle(func() {})
+		if sizes := f.StateSizes(); len(sizes) != 1 || sizes["gate-1/numbers"] != 1 {
+			t.Errorf("the state still has %v", sizes)
+		}
+	})
+	if drained == 0 {
+		t.Error("no queue outlived an open step")
+	}
+}
+
+func TestBulk_ALongHoldKeepsTheStateSmall(t *testing.T) {
+	runWith(t, relational.Options{Bulk: true}, "CREATE MATERIALIZED VIEW v AS SELECT s, count(*) FROM t GROUP BY 1", func(j *testJob) {
+		for step := range 700 {
+			j.follow(upsert("1", fmt.Sprint(step)))
+			j.checkpoint("the source is")
+		}
+		if sizes := j.StateSizes(); sizes["gate-1/numbers"] > 300 || sizes["aggregate-1/groups"] > 400 {
+			t.Errorf("the state has %v", sizes)
+		}
+		j.follow(boundary)
+		j.expect("699|1")
+	})
+}
