@@ -80,10 +80,17 @@ func (x *submission) repeat(ctx context.Context, same *stored) error {
 func (x *submission) lacksView(ctx context.Context, s *stored, dropped bool) (lacks bool) {
 	wasWritten := slices.ContainsFunc(x.current.GetSinks(), func(k *holdfastv1.SinkDescription) bool { return k.GetPublished() > 0 || k.GetProblem() != nil })
 	_ = x.eachTable(ctx, s, func(_ *postgres.Registry, t postgres.Table) error { // the job itself reports a database that is away
-		lacks = lacks || t.Owned && !t.Exists && (t.Job != "" || wasWritten && !dropped)
+		lacks = lacks || t.Owned && !t.Exists && (t.Job != "" || wasWritten && !dropped && !s.hasGrafted(t.Planned))
 		return nil
 	})
 	return lacks
+}
+
+// hasGrafted reports whether a view was added to a running job, which may therefore have written other results before it creates that table.
+func (s *stored) hasGrafted(table string) bool {
+	return slices.ContainsFunc(s.results(), func(r *planv1.Result) bool {
+		return r.Build != nil && !r.Build.Inherited && postgres.QualifiedName(r.Schema, r.Name) == table
+	})
 }
 
 // manualRebuild says why a job that needs a rebuild does not get one by itself.

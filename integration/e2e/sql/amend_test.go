@@ -70,10 +70,12 @@ func TestAmend_KeepsTheHistoryThatATopicHasLost(t *testing.T) {
 	const history = "(1, 3, NULL, NULL), (2, 27, 9, NULL), "
 	awaitDays(history+"(3, 15, 3, 3)", "daily", "own")
 
-	const further = "CREATE MATERIALIZED VIEW retained AS SELECT count(*) FROM sales"
+	const further = "CREATE MATERIALIZED VIEW retained AS SELECT count(*), 1 / (count(*) / 15) AS ready FROM sales"
 	last := strings.Replace(script(columns, "WHERE cents < 100"), "city, sum", "city, count(*), sum", 1) + further
 	r.submit("daily", last, "-p", "1")
 	sell(3, 100)
+	r.await("a commit without the further view, which fails until its 15th record", "SELECT count = 18 FROM cities")
+	r.submit("daily", last, "-p", "1")
 	sell(4, 6)
 	awaitDays(history+"(3, 15, 3, 3), (4, 18, 3, 3)", "daily", "own")
 	r.await("the further view", "SELECT count = 15 FROM retained")
