@@ -123,7 +123,7 @@ func strategyOf(f facts) watermark.Strategy {
 	ms := func(n uint64) time.Duration { return time.Duration(n) * time.Millisecond }
 	w := f.watermarks
 	s := watermark.Strategy{
-		Delay: ms(w.GetMaxOutOfOrdernessMs()), Idle: ms(w.GetIdleMs()), Quiet: ms(w.GetQuietMs()),
+		Delay: ms(w.GetMaxOutOfOrdernessMs()), Idle: ms(w.GetIdleMs()), Quiet: ms(w.GetQuietMs()), OnlyDataTime: f.inQuery,
 		MaxIdleLag: f.time.MaxIdleLag, Strict: f.assign.StrictTime, Loads: f.assign.LoadsTable, Lists: f.time.Lists, Interval: f.time.ListingInterval,
 	}
 	switch {
@@ -431,6 +431,9 @@ func markText(m watermark.Mark) string { return fmt.Sprintf("time %d (idle: %v)"
 func (f *facts) setWatermarks(view *coordinator.View) {
 	if f.assign.GetEventTime() {
 		f.watermarks = view.WatermarksOf(f.subtask.ID)
+		f.inQuery = f.watermarks != nil && slices.ContainsFunc(view.JobRecord(f.subtask.JobID).GetSpec().GetOperators(), func(o *holdfastv1.Operator) bool {
+			return o.GetUid() == f.assign.GetOperatorUid() && o.GetSql() != nil
+		})
 		f.followed = view.FollowsSinks(f.subtask.JobID)
 	}
 	if sink := f.watermarks.GetFollowsSink(); sink != "" {

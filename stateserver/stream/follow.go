@@ -28,6 +28,8 @@ type facts struct {
 
 	// `watermarks` is the watermark strategy of the subtask's source, or nil.
 	watermarks *holdfastv1.WatermarkStrategy
+	// inQuery is set if the subtask runs a part of a SQL query.
+	inQuery bool
 	// `followed` is set if any source of the job takes its event time from a sink of the same job. If this subtask's source does,
 	// `written` is the event time up to which that sink has written.
 	followed bool

@@ -19,6 +19,8 @@ type Strategy struct {
 	Strict bool
 	// Loads is set if the source reads a table. Time then does not advance until the client has reported the source's splits.
 	Loads bool
+	// OnlyDataTime is set if the source reports data time as its highest timestamps, as that of a SQL job does.
+	OnlyDataTime bool
 	// Lists is set for a source that finds its input by listing files, and Interval is the time between two listings.
 	Lists    bool
 	Interval time.Duration
@@ -74,7 +76,8 @@ func (s *Source) Add() {
 }
 
 // Restore adds a split from the restored snapshot. `newest` is the split's highest timestamp in that snapshot, or None if the split
-// had no record. Until the split delivers records again, the split holds data time at the restored value.
+// had no record. Until the split delivers records again, the split holds data time at the restored value, unless
+// `newest` is known to be its data time.
 func (s *Source) Restore(newest int64, now time.Time) {
 	s.Add()
 	if newest == None || !s.strategy.Strict && newest > now.Add(mostAhead).UnixMilli() {
@@ -84,6 +87,9 @@ func (s *Source) Restore(newest int64, now time.Time) {
 	x.read = newest
 	if !s.strategy.Lists { // with listings, the snapshot may have been taken in the middle of one
 		x.newest, x.shown = newest, None+1
+		if s.strategy.OnlyDataTime && newest <= now.UnixMilli() {
+			x.shown = newest
+		}
 	}
 }
 

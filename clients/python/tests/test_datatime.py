@@ -207,6 +207,25 @@ def test_wrong_times_are_named_and_far_ones_move_no_time(batch, strict, newest, 
     assert found == newest and [told in text for text in notices.values()] == [True] * bool(told)
 
 
+@pytest.mark.parametrize("own, in_backlog, at_end", [
+    ([0, HOUR, 2], 2, 2), ([-9, 50 * HOUR, -7], -7, -7), ([2 * HOUR, HOUR], 1, 2 * HOUR),
+])
+def test_the_time_of_writing_limits_a_backlog(own, in_backlog, at_end):
+    then = NOW - 100 * HOUR
+
+    class Written(Record):
+        def timestamp(self):
+            return 1, then + self.offset()
+
+    task = SimpleNamespace(totals=Totals(), strict=False, copy=SimpleNamespace(host_ms=lambda: NOW))
+    times, task.origins = SplitTimes(task, "s", None), Origins(pb.Assign(operator_uid="s"))
+    task.origins.read([Written("", 0, offset) for offset in range(len(own))])
+    task.origins.set_times(range(len(own)), [then + at for at in own])
+    times.note(0, len(own))
+    assert times.progress(("words", 0), False)[:2] == (then + in_backlog,) * 2
+    assert times.progress(("words", 0), True)[:2] == (then + at_end,) * 2
+
+
 def test_the_record_that_makes_others_late_is_named():
     assert noted([100, (500, 1), 90], [95, (495, 1)], bound=10)[1] == {}
     for batches in ([100, 500, 495, 110],), ([100, 500], [495, 110]):

@@ -14,6 +14,7 @@ import (
 // `barrier` makes the cut for b. If the cut has to wait, `barrier` leaves b in the corresponding waiting state.
 func (a *attempt) barrier(b *barrier) error {
 	a.steps.expect(b.GetCheckpointId(), a.slot.inbox.poke)
+	a.steps.coverage.expectDrain(b)
 	switch {
 	case b.GetCheckpointId() <= a.barriers.lastCut || a.phase >= phaseFinished:
 		return nil
@@ -129,6 +130,7 @@ func (a *attempt) aborted(n uint64) {
 func (a *attempt) decided(n uint64, mayBeUndone bool) {
 	if b := a.barriers.complete(n); b != nil && !a.closed {
 		a.reports.covered = true
+		a.steps.coverage.completed(n)
 		a.opened.CommitForDisplay(b.positions)
 		if !mayBeUndone {
 			a.opened.Commit(b.sourceState)

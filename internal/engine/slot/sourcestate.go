@@ -42,8 +42,10 @@ func (a *attempt) restoreSource() error {
 	return nil
 }
 
-// mayCut reports whether the positions and the state of the source are known, and the task does not ask for a later cut.
-func (a *attempt) mayCut() bool { return !a.read.unresolved && !a.source.inBatch && !a.steps.waits() }
+// mayCut reports whether the positions and the state of the source are known, and neither a lookup nor the task asks for a later cut.
+func (a *attempt) mayCut() bool {
+	return !a.read.unresolved && !a.source.inBatch && !a.steps.coverage.delaysDrain(a) && !a.steps.waits()
+}
 
 // delaysCut reports whether a checkpoint waits for the end of the current batch.
 func (a *attempt) delaysCut() bool { return a.source.inBatch && a.barriers.at(awaitsCut) != nil }

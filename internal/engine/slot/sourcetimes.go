@@ -69,6 +69,7 @@ type splitTime struct {
 	told bool
 	// maxOrigin is the record with the highest timestamp.
 	maxOrigin Origin
+	clocks    fastClocks
 	// These fields apply to a table. loadUntil is the split's end offset when that offset first became known, and -1 until then.
 	// wasAtEnd is set once the split has been read that far.
 	loadUntil int64
@@ -88,7 +89,7 @@ const noTime = math.MinInt64
 
 func (s *sourceTimes) grow(n int) {
 	for len(s.splits) < n {
-		s.splits = append(s.splits, splitTime{splitProgress: splitProgress{max: noTime, shown: noTime}, loadUntil: -1})
+		s.splits = append(s.splits, splitTime{splitProgress: splitProgress{max: noTime, shown: noTime}, clocks: fastClocks{withheld: noTime}, loadUntil: -1})
 	}
 }
 
@@ -152,15 +153,21 @@ func (s *sourceTimes) tell(atOnce bool) {
 	for i := range s.splits {
 		sp := &s.splits[i]
 		sp.unordered, sp.vacant = s.holds && !s.last && !s.listing.Read, s.listing.Vacant
-		if sp.told && sp.splitProgress == sp.sent {
+		sp.release(s.a.store.Now())
+		if sampled := sp.clocks.endSamples(); !sampled && sp.told && sp.splitProgress == sp.sent {
 			continue
 		}
 		t := &holdfastv1.SplitTime{Split: uint32(i), AtEnd: sp.atEnd, Unordered: sp.unordered, Vacant: sp.vacant}
-		if sp.max != noTime {
-			t.MaxTimestampMs = new(sp.max)
+		newest, shown := sp.max, sp.shown
+		if s.a.steps.task != nil { // a query uses only data time, so that is what its checkpoints must keep
+			shown = sp.queryTime()
+			newest = shown
 		}
-		if sp.shown != sp.max {
-			t.DataTimestampMs = new(sp.shown)
+		if newest != noTime {
+			t.MaxTimestampMs = new(newest)
+		}
+		if shown != newest {
+			t.DataTimestampMs = new(shown)
 		}
 		sp.told, sp.sent = true, sp.splitProgress
 		m.Splits = append(m.Splits, t)

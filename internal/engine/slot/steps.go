@@ -31,6 +31,7 @@ type steps struct {
 	// timeMs is when the checkpoint of the newest step began.
 	timeMs      int64
 	onWatermark func(*holdfastv1.Watermark) error
+	coverage    coverage
 }
 
 // `expect` starts the wait for the cut of a checkpoint, unless it has started. `wake` is called at its end.
@@ -38,8 +39,12 @@ func (s *steps) expect(checkpoint uint64, wake func()) {
 	if s.task == nil || checkpoint <= s.awaited {
 		return
 	}
-	patience := firstPatience << s.doublings
 	s.awaited = checkpoint
+	s.restart(wake)
+}
+
+func (s *steps) restart(wake func()) {
+	patience := firstPatience << s.doublings
 	s.deadline = time.Now().Add(patience)
 	time.AfterFunc(patience, wake)
 }

@@ -30,23 +30,32 @@ func (a *attempt) watermarkCame(w *holdfastv1.Watermark) {
 	a.time.next, a.time.came, s.paused = w, true, w.GetPause()
 	s.lead.answered()
 	if n := len(s.ahead); w.TimeAtEndMs != nil && (n == 0 || w.GetTimeAtEndMs() > s.ahead[n-1].ms) {
-		s.ahead = append(s.ahead[:min(n, mostAhead-1)], timeAhead{ms: w.GetTimeAtEndMs(), said: time.Now()})
+		s.ahead.add(w.GetTimeAtEndMs())
 	}
 }
 
 // timeAtEnd removes the announced times that the source has reached, and returns the newest of those times, or nil.
-func (s *sourceTimes) timeAtEnd() (ms *int64) {
-	for i := range s.ahead {
-		if t := &s.ahead[i]; t.ends == nil {
-			ends, watched := s.a.opened.RecentEnds(t.said)
-			if !watched || len(ends) < len(s.a.read.positions) || slices.Contains(ends, -1) {
+func (s *sourceTimes) timeAtEnd() *int64 { return s.ahead.takeReached(s.a) }
+
+func (all *timesAhead) add(value int64) {
+	*all = append((*all)[:min(len(*all), mostAhead-1)], timeAhead{ms: value, said: time.Now()})
+}
+
+// takeReached removes the entries that the source of an attempt has reached, and returns the value of the newest one, or nil.
+func (all *timesAhead) takeReached(a *attempt) (value *int64) {
+	rest := *all
+	for i := range rest {
+		if t := &rest[i]; t.ends == nil {
+			ends, watched := a.opened.RecentEnds(t.said)
+			if !watched || len(ends) < len(a.read.positions) || slices.Contains(ends, -1) {
 				break
 			}
 			t.ends = ends
 		}
 	}
-	for len(s.ahead) > 0 && s.ahead[0].ends != nil && s.a.read.reached(s.ahead[0].ends) {
-		ms, s.ahead = new(s.ahead[0].ms), s.ahead[1:]
+	for len(rest) > 0 && rest[0].ends != nil && a.read.reached(rest[0].ends) {
+		value, rest = new(rest[0].ms), rest[1:]
 	}
-	return ms
+	*all = rest
+	return value
 }

@@ -21,14 +21,18 @@ func (s *sourceTimes) note(i, to int) {
 		s.noticeSeconds(i, now)
 		s.noteOldest(i, to)
 	}
+	limits := r.times != nil && !s.holds && !s.a.assign.GetStrictTime()
 	for ; i < to; i++ {
 		at, split := r.time(i), &s.splits[r.batch.Split(r.from+i)]
 		if at > now+mostAheadMs && s.isTooFarAhead(i, now) {
 			continue
 		}
+		if limits && at != noTime {
+			at = s.limited(i, split)
+		}
 		if at > split.max {
 			split.max, split.maxOrigin = at, r.Origin(i)
-		} else if uint64(split.max-at) > disorder && at != noTime {
+		} else if uint64(split.max-at) > disorder && at != noTime && at == r.time(i) {
 			s.noticeDisorder(i, split)
 			disorder = math.MaxUint64
 		}

@@ -116,6 +116,12 @@ class Origins:
         """Returns the timestamps of some records, as a column."""
         return self._part(self._all_times(), records)
 
+    def written(self, records: Sequence[int]) -> list[int] | None:
+        """Returns Kafka's timestamps of some records of a source, or None unless the program has assigned others."""
+        if self._assigned is None or self._batch is not None:
+            return None
+        return self._part(self._all_kafka_times(), records)
+
     def split(self, record: int) -> Any:
         """Returns the number of a record's split, or the record's label."""
         return self._all_splits()[self.first + record]
@@ -193,9 +199,14 @@ class Origins:
         """Calls the given method on each source record."""
         return map(getattr(type(self._records[0]), method), self._records) if self._records else iter(())
 
+    def _all_kafka_times(self) -> list[int]:
+        if self._kafka_times is None:
+            self._kafka_times = [time if has_time else 0 for has_time, time in self._of_records("timestamp")]
+        return self._kafka_times
+
     def _all_times(self) -> list[int]:
         if self._times is None and self._batch is None:
-            self._times = self._kafka_times = [time if has_time else 0 for has_time, time in self._of_records("timestamp")]
+            self._times = self._all_kafka_times()
         elif self._times is None:
             self._times = list(self._batch.timestamps_ms)  # type: ignore[union-attr]
         return self._times

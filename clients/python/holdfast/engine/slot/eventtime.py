@@ -128,7 +128,8 @@ class SourceTimes:
                 self._told_at = time.monotonic()
                 return
         self._head_start.end(self)
-        found = {i: (self._times.newest.get(name), at_end) for i, (name, at_end) in enumerate(self._poller.at_ends().items())}
+        at_ends = self._poller.at_ends()
+        found = {i: (self._times.progress(name, at_end), at_end) for i, (name, at_end) in enumerate(at_ends.items())}
         splits = [_split_time(i, *now) for i, now in found.items() if self._told.get(i, (None, False)) != now]
         reached = self._time_at_end()
         grown = self._poller.splits_added()

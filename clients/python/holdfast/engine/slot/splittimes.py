@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from itertools import accumulate
-from operator import sub
+from operator import gt, sub
 from typing import Any, NamedTuple
 
 from holdfast.engine.probe.totals import moment
@@ -32,6 +32,8 @@ class SplitTimes:
         self._with_clock = with_clock
         self._task, self._tally, self._bound = task, task.totals.of(uid), out_of_orderness
         self.newest: dict[tuple[str, int], Newest] = {}
+        # the highest timestamp among a split's last records, if all of those are ahead of the time when they were written
+        self._withheld: dict[tuple[str, int], Newest] = {}
         self.oldest: int | None = None  # the lowest timestamp
 
     def note(self, start: int, stop: int) -> None:
@@ -66,6 +68,11 @@ class SplitTimes:
             self.oldest = low
         if high >= SECONDS_FROM and low <= (now + DAY) // 1000 and self._with_clock:
             self._look_for_seconds(split, times, records, now)
+        if self._with_clock and not self._task.strict and (limited := self._limit(name, times, records, now)) is not None:
+            if not limited:
+                return
+            times, records = zip(*limited)
+            low, high = min(times), max(times)
         before = self.newest.get(name)
         if self._bound is not None and max(high, before.time if before else high) - low > self._bound:
             self._look_for_disorder(split, times, records, before)
@@ -75,6 +82,39 @@ class SplitTimes:
             self.newest[name] = Newest(high, data_time, self._offset(records[times.index(high)]))
         elif data_time > before.data_time:
             self.newest[name] = before._replace(data_time=data_time)
+
+    def _limit(
+        self, name: tuple[str, int], times: Sequence[int], records: Sequence[int], now: int
+    ) -> list[tuple[int, int]] | None:
+        """Limits timestamps to the times when their records were written (rule T11). Returns those that count, each with its
+        record, or None if all count as they are.
+        """
+        withheld, written = self._withheld.pop(name, None), self._task.origins.written(records)
+        if written is None or not any(map(gt, times, written)):
+            return None
+        limited: list[tuple[int, int]] = []
+        highest: tuple[int, int] | None = None
+        for time, limit, record in zip(times, written, records):
+            if time <= limit or limit < SECONDS_FROM * 1000:
+                limited.append((time, record))
+                withheld, highest = None, None
+                continue
+            if highest is None or time > highest[0]:
+                highest = time, record
+            if time <= limit + DAY:
+                limited.append((limit, record))
+        if highest and (withheld is None or highest[0] > withheld.time):
+            withheld = Newest(highest[0], min(highest[0], now), self._offset(highest[1]))
+        if withheld:
+            self._withheld[name] = withheld
+        return limited
+
+    def progress(self, name: tuple[str, int], at_end: bool) -> Newest | None:
+        """Returns how far a split has come. At its end the last records count in full, since the clock protects later ones."""
+        if at_end and (withheld := self._withheld.pop(name, None)):
+            before = self.newest.get(name, withheld)
+            self.newest[name] = max(before, withheld)._replace(data_time=max(before.data_time, withheld.data_time))
+        return self.newest.get(name)
 
     def _note_ahead(self, place: Place, time: int, now: int) -> None:
         unit = next((name for name, per_ms in (("nanoseconds", 10**6), ("microseconds", 10**3)) if time > now * per_ms // 10), "")
