@@ -103,9 +103,13 @@ func (s scope) calendarWindows(at *planv1.Expr, sizeArgument *ast.Node) (*logica
 		return nil, nil
 	}
 	unit := calendarUnits[v.Interval()]
-	start := truncateTime(unit, at)
-	end := truncateTime(unit, logical.Apply("+", start, size)) // a change of the clock may skip the midnight of the start
-	return s.from.node.Select(append(s.from.node.Columns(), start, end)), nil
+	g := grid{at: at}
+	if s.followsZone(at) {
+		g = localGrid(at)
+	}
+	start := truncateTime(unit, g.at)
+	end := truncateTime(unit, logical.Apply("+", start, size))
+	return s.from.node.Select(append(s.from.node.Columns(), g.instant(start), g.instant(end))), nil
 }
 
 func truncateTime(unit string, at *planv1.Expr) *planv1.Expr {
@@ -168,18 +172,23 @@ type grid struct {
 	local bool
 }
 
+func (s scope) followsZone(at *planv1.Expr) bool {
+	return at.Type.Kind == planv1.Kind_KIND_TIMESTAMPTZ && !slices.Contains([]string{"", "UTC", "Etc/UTC", "GMT"}, s.script.Session.GetTimeZone())
+}
+
+// localGrid uses a local clock that never goes back, so that each row lies between the bounds of its window (rule Q94).
+func localGrid(at *planv1.Expr) grid { return grid{at: logical.Apply("local_clock", at), local: true} }
+
 func (s scope) gridOf(at *planv1.Expr, slide, shift int64) grid {
 	g := grid{at: at}
 	shift %= slide
-	inUTC := slices.Contains([]string{"", "UTC", "Etc/UTC", "GMT"}, s.script.Session.GetTimeZone())
 	switch {
-	case inUTC || at.Type.Kind != planv1.Kind_KIND_TIMESTAMPTZ || slide%value.Hour != 0:
+	case !s.followsZone(at) || slide%value.Hour != 0:
 	case slide == value.Hour: // an hour that a change of the clock repeats stays two windows
 		g.start = shiftTime(truncateTime("hour", shiftTime(at, -shift)), shift)
 		return g
 	default:
-		g.at = asTimestamp(at, planv1.Kind_KIND_TIMESTAMP)
-		g.local = true
+		g = localGrid(at)
 	}
 	g.start = logical.Apply("date_bin", expr.Elapsed(slide), g.at, expr.Constant(value.Int(value.UnixEpoch+shift), value.TypeOf(g.at.Type.Kind)))
 	return g
@@ -187,16 +196,14 @@ func (s scope) gridOf(at *planv1.Expr, slide, shift int64) grid {
 
 // bounds returns window_start and window_end.
 func (g grid) bounds(start *planv1.Expr, size int64) []*planv1.Expr {
-	end := logical.Apply("+", start, expr.Elapsed(size))
-	if g.local {
-		return []*planv1.Expr{asTimestamp(start, planv1.Kind_KIND_TIMESTAMPTZ), asTimestamp(end, planv1.Kind_KIND_TIMESTAMPTZ)}
-	}
-	return []*planv1.Expr{start, end}
+	return []*planv1.Expr{g.instant(start), g.instant(logical.Apply("+", start, expr.Elapsed(size)))}
 }
 
-func asTimestamp(e *planv1.Expr, kind planv1.Kind) *planv1.Expr {
-	cast, _ := expr.Cast(e, value.TypeOf(kind), expr.Explicit) // either kind of timestamp has a cast to the other
-	return cast
+func (g grid) instant(bound *planv1.Expr) *planv1.Expr {
+	if g.local {
+		return logical.Apply("first_instant", bound)
+	}
+	return bound
 }
 
 func (s scope) hop(at *planv1.Expr, slide, shift int64, sizeArgument *ast.Node) (*logical.Node, error) {

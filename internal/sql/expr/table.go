@@ -115,6 +115,8 @@ var table = []struct {
 		{answerNumber, "answer", "bytea: any", nullable, ofOne(unpackAnswer)},
 		{packedGroupNumber, "group", "bytea: bytea", lists | keepsNulls, nil},
 		{63, "spelling", "any: bytea", total, ofOne(spellingOf)},
+		{90, "local_clock", "timestamptz: timestamp", risesFirst, inZone((*value.Zone).Reached)},
+		{91, "first_instant", "timestamp: timestamptz", risesFirst, inZone((*value.Zone).FirstInstant)},
 	}},
 	{"Numbers", []function{
 		{100, "+", pairs(integers, ""), 0, onInts(value.AddInt)},

@@ -177,6 +177,18 @@ func atTimeZone(c *call) (Func, error) {
 	})
 }
 
+// inZone converts finite timestamps with the session's zone.
+func inZone(convert func(*value.Zone, int64) int64) func(*call) (Func, error) {
+	return func(c *call) (Func, error) {
+		return ofOne(func(at value.Value) (value.Value, error) {
+			if !value.Finite(at.Int()) {
+				return at, nil
+			}
+			return value.Timestamp(convert(c.Zone, at.Int()))
+		})(c)
+	}
+}
+
 func dateBin(c *call) (Func, error) {
 	if stride, ok := ConstantValue(c.exprs[0]); ok && stride.Interval().Months != 0 {
 		return nil, unsupported("date_bin with months or years", "use date_trunc with 'month', 'quarter' or 'year'")

@@ -37,3 +37,18 @@ func TestZones_WindowsOfWholeHoursFollowTheLocalClock(t *testing.T) {
 		})
 	}
 }
+
+// Rule Q94. In Havana the clocks go back across the start of a month.
+func TestZones_EachRowLiesInsideItsWindows(t *testing.T) {
+	for _, c := range [][2]string{{"Europe/Berlin", "2026-10-24"}, {"Europe/Berlin", "2026-03-28"}, {"America/Havana", "2026-10-31"}} {
+		for _, windows := range []string{
+			"tumble(e, at, '2 h')", "tumble(e, at, '2 h', '30 min')", "tumble(e, at, '1 day')", "tumble(e, at, '1 month')", "hop(e, at, '2 h', '5 h', '30 min')",
+		} {
+			run(t, fmt.Sprintf(`SET TIME ZONE '%s';
+				WITH e AS (SELECT timestamptz '%s 22:00' + i * interval '20 min' AS at FROM generate_series(0, 24) i)
+				SELECT bool_and(inside AND n = (SELECT count(*) FROM e WHERE at >= window_start AND at < window_end))
+				FROM (SELECT window_start, window_end, count(*) AS n, bool_and(at >= window_start AND at < window_end) AS inside
+					FROM %s GROUP BY 1, 2) w`, c[0], c[1], windows), func(j *testJob) { j.expect("t") })
+		}
+	}
+}

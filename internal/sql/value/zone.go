@@ -145,3 +145,37 @@ func (z *Zone) Instant(local int64) int64 {
 	}
 	return local - z.Offset(local-Day)
 }
+
+// Reached returns the latest time that the zone's clock has shown up to a finite instant. It stands still while the clock repeats an hour.
+func (z *Zone) Reached(instant int64) int64 {
+	offset, before := z.Offset(instant), z.Offset(instant-Day)
+	if from := instant - (before - offset); before > offset && z.Offset(from) != offset {
+		return z.change(from, instant) + before - 1
+	}
+	return instant + offset
+}
+
+// FirstInstant returns the first instant at which the zone's clock has reached a finite time.
+func (z *Zone) FirstInstant(local int64) int64 {
+	before := z.Offset(local - Day)
+	if z.Offset(local-before) == before {
+		return local - before
+	}
+	after := z.Offset(local + Day)
+	if z.Offset(local-after) == after {
+		return local - after
+	}
+	return z.change(local-after, local-before)
+}
+
+// change returns the instant at which the offset changes, given an earlier instant and one that is no earlier.
+func (z *Zone) change(from, to int64) int64 {
+	for offset := z.Offset(from); from+1 < to; {
+		if middle := from + (to-from)/2; z.Offset(middle) == offset {
+			from = middle
+		} else {
+			to = middle
+		}
+	}
+	return to
+}
