@@ -91,6 +91,15 @@ SELECT k FROM «lookup(b) JOIN events→events JOIN lookup(b)» USING (id) -- JO
 SELECT s FROM a JOIN «lookup(b)→b» USING (id) -- the table itself;
 CREATE VIEW w AS SELECT b.id, a.k FROM b JOIN a USING (id); SELECT 1 FROM events e LEFT JOIN «lookup(b) ON b.id = e.id AND EXISTS (SELECT FROM a WHERE a.id = b.id AND a.k > e.id)→lookup(w) ON w.id = e.id AND w.k > e.id» -- look that view up;
 SELECT (WITH x AS (SELECT * FROM events« WHERE id = b.k→») SELECT count(*) FROM hop(x, at, '1 h', '2 h')«→ WHERE id = b.k») FROM b -- outer WHERE;
+SELECT r.at FROM events p JOIN «events FOR SYSTEM_TIME AS OF p.at r ON r.id = p.id→LATERAL (SELECT * FROM events r WHERE r.id = p.id AND r.at <= p.at ORDER BY r.at DESC LIMIT 1) r ON true» -- JOIN LATERAL;
+SELECT «* FROM events MATCH_RECOGNIZE (PARTITION BY id ORDER BY at PATTERN (a b))→lag(at) OVER (PARTITION BY id ORDER BY at) FROM events» -- lag or lead;
+SELECT count(*) FROM «TABLE(TUMBLE(TABLE events, DESCRIPTOR(at), INTERVAL '1' MINUTES))→tumble(events, at, '1 minute')» GROUP BY window_start -- FROM tumble;
+SELECT count(*) FROM «events WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY id→tumble(events, at, '1 minute') GROUP BY id, window_start» -- FROM tumble;
+SELECT count(*) FROM «events GROUP BY TUMBLE(at, INTERVAL '1' MINUTE)→tumble(events, at, '1 minute') GROUP BY window_start» -- in FROM;
+SELECT «count(*) FROM TABLE(CUMULATE(TABLE events))→sum(count(*)) OVER (PARTITION BY window_start::date ORDER BY window_start) FROM tumble(events, at, '1 h')» GROUP BY window_start -- add the steps;
+CREATE FOREIGN TABLE f (at timestamp«, WATERMARK FOR at AS at→») SERVER bus OPTIONS (topic 'f'«→, "event-time" 'at'»); TABLE f -- declare event time;
+SELECT a.id FROM events a JOIN events b «WITHIN 1 HOURS ON→ON b.at BETWEEN a.at - interval '1 hour' AND a.at + interval '1 hour' AND» a.id = b.id -- bound the time;
+SELECT id FROM events« EMIT CHANGES→» -- remove EMIT;
 SELECT id FROM tumble(events, at, '«2→3» months') -- 3 months;
 SELECT id FROM hop(events, at, «'1 h', '1 min'→'1 min', '1 h'») -- slide, size;
 SELECT id FROM a WHERE to_timestamp(id) < «clock_timestamp→now»() -- reads the clock;

@@ -67,6 +67,9 @@ func parseError(text string, err error) error {
 		offset += size
 	}
 	r := refusal.At(int32(offset), syntaxError, "%.200s", failure.Message)
+	if hint := hintForDialect(text, offset); hint != "" {
+		return r.WithHint("%s", hint)
+	}
 	if offset > 0 && offset < len(text) && (text[offset] == '-' || text[offset] == '.' || text[offset-1] == '.') {
 		return r.WithHint(`put the name of an option or a setting in double quotes, as in "bootstrap.servers"`)
 	}

@@ -28,6 +28,8 @@ var alternatives = []struct{ names, hint string }{
 	{"width_bucket", "write floor((x - low) * count / (high - low)) + 1"},
 	{"corr covar_pop covar_samp", "compute it from avg(x * y), avg(x), avg(y) and stddev_pop"},
 	{"json_agg_strict jsonb_agg_strict", "write jsonb_agg(x) FILTER (WHERE x IS NOT NULL)"},
+	{"tumble tumble_start tumble_end tumble_rowtime hop hop_start hop_end hop_rowtime session session_start session_end session_rowtime",
+		"call tumble, hop or session in FROM, as in FROM tumble(t, at, '1 minute'), and use the columns window_start and window_end"},
 	{"xmlagg", "write string_agg(x, ',' ORDER BY ...)"},
 	{"any_value", "use min or max"},
 	{"jsonb_set jsonb_insert", "use || with jsonb_build_object"},
