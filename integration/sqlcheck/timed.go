@@ -109,6 +109,8 @@ var (
 		"SELECT * FROM $x x WHERE {|NOT} EXISTS (SELECT 1 FROM $y y WHERE x.k = y.k AND $near)",
 		"SELECT k, (SELECT {count(*)|max(y.v)} FROM $y y WHERE x.k = y.k AND $near), at FROM $x x",
 		"SELECT * FROM $x x WHERE v {|NOT} IN (SELECT {v|max(v)} FROM $y y WHERE date_trunc('hour', x.at) = date_trunc('hour', y.at))",
+		"SELECT x.k, x.v + 100 * coalesce(y.v, 20), {x.at|x.at|x.at|y.at} FROM $x x {|LEFT} JOIN LATERAL (SELECT * $latest) y ON {true|true|y.v > x.v}",
+		"SELECT k, {|v +} (SELECT {y.v|coalesce(y.v, x.v)} $latest), at FROM $x x",
 		"TABLE $x UNION ALL TABLE $y",
 		"SELECT k, v, $bin FROM $x {UNION|EXCEPT|INTERSECT ALL} SELECT k, v, $bin FROM $y",
 		"SELECT k, v, at + interval '{1 day|1 month|-1 month|-10 min}' FROM $x",
@@ -144,6 +146,8 @@ var (
 		"$collect", "({right(string_agg(abs(v)::text, '' ORDER BY at, v), 4)|jsonb_agg(DISTINCT v) ->> 1|percentile_disc(0.5) WITHIN GROUP (ORDER BY v)})::bigint",
 		"$next", "BETWEEN {UNBOUNDED PRECEDING|2 PRECEDING|CURRENT ROW|1 FOLLOWING} AND {1|3} FOLLOWING {||EXCLUDE CURRENT ROW}",
 		"$soon", "RANGE BETWEEN {UNBOUNDED PRECEDING|$span PRECEDING|CURRENT ROW|$span FOLLOWING} AND {$span|$span|'1 day'} FOLLOWING",
+		"$latest", "FROM $y y WHERE {x.k = y.k AND|x.k = y.k AND y.v > 1 AND|} {y.at <= x.at|x.at > y.at|y.at <= x.at {+|-} $span} "+
+			"ORDER BY y.at DESC, y.v {|DESC} LIMIT 1",
 		"$rank", "{row_number|rank|dense_rank}()",
 		"$join", "{JOIN|JOIN|LEFT JOIN|RIGHT JOIN|FULL JOIN}",
 		"$pair", "coalesce(x.k, y.k), coalesce(x.v, 0) + coalesce(y.v, 20), {x.at|y.at|coalesce(x.at, y.at)}",

@@ -142,8 +142,8 @@ func (c *comparison) checkAppended(g *sqlcheck.Timed, steps [][]change) error {
 	return err
 }
 
-var keepsState = regexp.MustCompile(`unbounded|bounded by the frames`)
+var keepsState = regexp.MustCompile(`unbounded|bounded by the frames|and the keys`)
 
 var waitsForRows = regexp.MustCompile(`lead\(v(, 3, 0)?\) OVER \(?w|\d FOLLOWING`)
 
-var outerJoin = regexp.MustCompile(`(?s)(LEFT|RIGHT|FULL) JOIN.*\n(aggregate|top|join|window)-`)
+var outerJoin = regexp.MustCompile(`(?s)((LEFT|RIGHT|FULL) JOIN|as-of).*\n(aggregate|top|join|window)-`)

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/reading"
@@ -99,6 +100,7 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay
 	database := pgcompute.NewPool(ctx, s.node.Connectors().Env, given.delegateTimeout)
+	given.options.HasOlderNodes = func() bool { return !feature.SQLAnyView.EnabledAt(s.node.Link().ClusterVersion()) }
 	var news chan struct{}
 	if found.serves() {
 		news = make(chan struct{}, 1)

@@ -114,6 +114,9 @@ func (t *task) Now() int64 {
 	return fromMillis(cmp.Or(t.rt.StepTime(), time.Now().Add(-clockSkew).UnixMilli()))
 }
 
+// Covered implements relational.Host.
+func (t *task) Covered() uint64 { return t.rt.Covered() }
+
 // Late implements relational.Host.
 func (t *task) Late(operator int, describe func() string) {
 	t.rt.CountLate()
@@ -122,7 +125,7 @@ func (t *task) Late(operator int, describe func() string) {
 		if slices.ContainsFunc(t.Plan.GetOperators(), relational.FromProgram) {
 			remedy = "raise the out-of-orderness of the input's watermarks"
 		}
-		t.rt.Notice(uid, "late", describe()+". It is left out, and later ones are only counted. To keep such rows, "+remedy)
+		t.rt.Notice(uid, "late", describe()+". Further late rows are only counted. To avoid them, "+remedy)
 	}
 }
 

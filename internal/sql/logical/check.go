@@ -64,6 +64,9 @@ func (n *Node) checkOperation() (err error) {
 	case Join:
 		inputs = 2
 		err = checkConditions(n.Exprs)
+	case AsOf:
+		inputs = 2
+		err = checkColumns(n.Inputs[len(n.Inputs)-1].Types, keyColumns(nil, op.Ties)...)
 	case Filter, Clock:
 		err = checkConditions(n.Exprs)
 	case Delegate:

@@ -43,6 +43,8 @@ func (n *Node) settings() string {
 		return fmt.Sprintf("{Partition:%s Order:%s %s Offset:%d Limit:%d}", formatKeys(op.Partition), formatKeys(op.Order), op.Ranking, op.Offset, op.GetLimit())
 	case Window:
 		return fmt.Sprintf("{Partition:%s Order:%s Calls:%s}", formatKeys(op.Partition), formatKeys(op.Order), Map(op.Calls, formatWindowCall))
+	case AsOf:
+		return fmt.Sprintf("{Keys:%d Strict:%t Ties:%s}", op.Keys, op.Strict, formatKeys(op.Ties))
 	case Delegate:
 		return op.format()
 	case ClockRow:

@@ -72,7 +72,7 @@ func (n Node) With(inputs ...*Node) *Node {
 		if op.Ordinality {
 			n.Types = append(n.Types, value.TypeOf(planv1.Kind_KIND_INT8))
 		}
-	case Join:
+	case Join, AsOf:
 		n.Types = slices.Concat(inputs[0].Types, inputs[1].Types)
 	case Aggregate:
 		n.Types = slices.Concat(inputs[0].Types[:op.Keys], Map(op.Calls, (*planv1.AggregateCall).GetType))

@@ -44,6 +44,14 @@ type Join struct {
 	Lookup bool
 }
 
+// AsOf joins each left row with the latest right row up to its time, or with nulls, as [planv1.AsOf] does. Both inputs begin with the
+// Keys and the time. On the right, the columns of Ties come next.
+type AsOf struct {
+	Keys   int
+	Strict bool
+	Ties   []*planv1.SortKey
+}
+
 // Aggregate groups by the first Keys columns, and emits those and the results of Calls.
 type Aggregate struct {
 	// The last Dependent of the Keys are determined by the others.
@@ -108,6 +116,7 @@ func (Project) isOp()   {}
 func (Repeat) isOp()    {}
 func (Expand) isOp()    {}
 func (Join) isOp()      {}
+func (AsOf) isOp()      {}
 func (Aggregate) isOp() {}
 func (Top) isOp()       {}
 func (Window) isOp()    {}

@@ -163,7 +163,7 @@ func (e *edgePair) standsFor(stored, wanted *planv1.Expr) bool {
 // outlastsWindows reports whether the records before an amendment may affect an operator's future rows for good.
 func outlastsWindows(o *planv1.Operator) bool {
 	switch {
-	case o.GetWindow().GetStreams(), o.GetTop().GetDeduplicates():
+	case o.GetWindow().GetStreams(), o.GetTop().GetDeduplicates(), o.GetAsOf() != nil:
 		return true
 	case o.Expiry != nil, o.GetLookup() != nil, o.GetDelegate() != nil, o.GetClock() != nil, o.GetSessions() != nil:
 		return false

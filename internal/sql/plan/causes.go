@@ -22,6 +22,8 @@ func causeOfChanges(n *logical.Node, inputs []stream) string {
 		return "a condition on now()"
 	case logical.Join:
 		return "an outer join or a subquery without a bound on the event times of both sides"
+	case logical.AsOf:
+		return "an as-of join that does not compare the event times of both sides"
 	case logical.Sessions:
 		return "a session that does not follow event time"
 	case logical.Window:

@@ -55,6 +55,8 @@ func (f *facts) deriveTime(n *logical.Node, inputs []stream, final bool) {
 	case logical.Window:
 		f.timeWindow(n, op, inputs[0].facts, final)
 	case logical.Values, logical.Lateral, logical.Shared, logical.Named, logical.ClockRow:
+	case logical.AsOf:
+		f.timeAsOf(n, op, inputs[0].facts, inputs[1].facts, final)
 	case logical.Join:
 		f.timeJoin(n, inputs[0].facts, inputs[1].facts, final)
 	}

@@ -88,6 +88,8 @@ func describe(p *planv1.Plan) (all []*described) {
 			d.table(all[op.Inputs[0].Operator].GetSource().Relations[op.Inputs[0].Relation], sides[0])
 		case *planv1.Operator_Join, *planv1.Operator_Lookup:
 			d.join(joinIn(op), sides[0], sides[1])
+		case *planv1.Operator_AsOf:
+			d.asOf(kind.AsOf, sides[0], sides[1])
 		case *planv1.Operator_Aggregate:
 			d.aggregate(kind.Aggregate, sides[0])
 		case *planv1.Operator_Top:

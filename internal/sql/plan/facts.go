@@ -94,7 +94,7 @@ func derive(n *logical.Node, inputs []*facts) *facts {
 		f.ofAggregate(n, op, inputs[0])
 	case logical.Top:
 		f.ofTop(n, op, inputs[0])
-	case logical.Window:
+	case logical.Window, logical.AsOf:
 		copy(f.columns, inputs[0].columns)
 		f.keys = inputs[0].keys
 		f.appends = false

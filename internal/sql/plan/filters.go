@@ -29,6 +29,8 @@ func (r *rewriter) push(n *logical.Node, conditions []*planv1.Expr) *logical.Nod
 		return r.push(n.Inputs[0], conjuncts(n.Exprs, conditions))
 	case logical.Join:
 		return r.pushIntoJoin(n, conditions)
+	case logical.AsOf:
+		return r.pushIntoAsOf(n, conditions)
 	case logical.Union, logical.Named:
 		moved = conditions
 	case logical.Project:

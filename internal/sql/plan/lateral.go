@@ -31,7 +31,10 @@ func (o *outerRows) joinRows(v invocation, outer bool) *logical.Node {
 		return n
 	}
 	c := o.correlate(v)
-	values := o.attach(c, c.pull(v.Query), outer)
+	values, ok := o.attachAsOf(c, v.Query, outer)
+	if !ok {
+		values = o.attach(c, c.pull(v.Query), outer)
+	}
 	return o.node().Select(append(o.stages[0].Columns(), values...))
 }
 

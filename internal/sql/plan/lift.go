@@ -33,7 +33,7 @@ func (r *rewriter) lift(n *logical.Node) *logical.Node {
 		lower, upper = selectUsed(lower, upper)
 		return n.With(lower).Select(upper)
 	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Union, logical.Lateral, logical.Shared, logical.Hop,
-		logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate:
+		logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate, logical.AsOf:
 	}
 	return n
 }

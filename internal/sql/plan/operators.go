@@ -143,7 +143,8 @@ func (b *builder) emit(n *logical.Node) (out stream, err error) {
 		}
 	case logical.Lateral, logical.Shared, logical.Named:
 		panic(misplaced(n))
-	case logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate:
+	case logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate,
+		logical.AsOf:
 		out.edges, err = b.stateful(n, inputs, out.timing)
 		if len(b.plan.Operators) == operators { // the plan already had all of this
 			b.parts = parts
@@ -227,6 +228,10 @@ func (b *builder) stateful(n *logical.Node, inputs []stream, t timing) ([]*planv
 		op.Kind = &planv1.Operator_Clock{Clock: clockOf(n)}
 		op.Single = true
 		return b.share("clock", op)
+	case logical.AsOf:
+		op.Kind = &planv1.Operator_AsOf{AsOf: asOfOperator(n, o)}
+		op.Single = o.Keys == 0
+		return b.share("asof", op)
 	case logical.Join:
 		return b.join(n, op, inputs[0])
 	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Repeat, logical.Union, logical.Lateral, logical.Shared,

@@ -177,6 +177,9 @@ func (o *outerRows) exists(v invocation) *planv1.Expr {
 // scalar counts the rows of a subquery, unless a key proves that there is at most one.
 func (o *outerRows) scalar(v invocation) *planv1.Expr {
 	c := o.correlate(v)
+	if values, ok := o.attachAsOf(c, v.Query, true); ok {
+		return values[0]
+	}
 	p := c.pull(v.Query)
 	if p.hasDefault || c.isUnique(p) {
 		return o.attach(c, p, true)[0]

@@ -82,6 +82,8 @@ func prune(n logical.Node, needed columnSet) (*logical.Node, columnSet) {
 		return pruneAggregate(n, op, needed)
 	case logical.Expand:
 		return pruneExpand(n.Inputs[0], op, needed)
+	case logical.AsOf:
+		return pruneAsOf(n, op, needed)
 	case logical.Hop:
 		return pruneHop(n, needed)
 	case logical.Sessions:

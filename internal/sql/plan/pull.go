@@ -114,7 +114,7 @@ func (c *correlation) pullOperator(n *logical.Node) pulled {
 		p.node = n.With(p.node)
 		return p
 	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Lateral, logical.Hop, logical.Sessions, logical.Clock,
-		logical.ClockRow, logical.Delegate:
+		logical.ClockRow, logical.Delegate, logical.AsOf:
 	}
 	err := refusal.Unsupported(c.offset, "a column of an outer query in the input of lookup, hop or session", "move the condition to an outer WHERE")
 	return pulled{node: c.refuse(n, err), values: n.Columns()}

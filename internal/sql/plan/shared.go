@@ -24,7 +24,7 @@ func isStateless(n *logical.Node) bool {
 	case logical.Scan, logical.Values, logical.Filter, logical.Project, logical.Union, logical.Shared, logical.Expand:
 		return every(n.Inputs, isStateless)
 	case logical.Repeat, logical.Join, logical.Aggregate, logical.Top, logical.Window, logical.Lateral, logical.Named, logical.Hop,
-		logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate:
+		logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate, logical.AsOf:
 	}
 	return false
 }

@@ -111,7 +111,7 @@ func surelyAppends(n *logical.Node) bool {
 	case logical.Join:
 		return op.Lookup
 	case logical.Values, logical.Repeat, logical.Aggregate, logical.Top, logical.Window, logical.Lateral, logical.Shared, logical.Named,
-		logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate:
+		logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate, logical.AsOf:
 	}
 	return false
 }

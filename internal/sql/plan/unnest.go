@@ -79,7 +79,7 @@ func (u *unnester) expand(n *logical.Node) *logical.Node {
 	case logical.Lateral:
 		return u.lateral(n)
 	case logical.Scan, logical.Values, logical.Repeat, logical.Aggregate, logical.Top, logical.Window, logical.Union, logical.Shared,
-		logical.Named, logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Expand, logical.Delegate:
+		logical.Named, logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Expand, logical.Delegate, logical.AsOf:
 	}
 	return u.refuse(n, refusal.Unsupported(n.Offset, "a subquery in this place", ""))
 }

@@ -29,6 +29,8 @@ type Options struct {
 	Database func(*catalog.Batch) error
 	// Bulk allows the layouts for large inputs (rules Q43 to Q45). Once it has been set for a state, it must stay set.
 	Bulk bool
+	// HasOlderNodes reports whether the job may run on nodes of release 0.4.0. It may be nil.
+	HasOlderNodes func() bool
 	// SideWork lets tests shorten the time in which a step replays or drains rows.
 	SideWork time.Duration
 }
@@ -120,12 +122,13 @@ func (c *Chain) open(index int) (_ *node, err error) {
 	if n := c.find(index); n != nil {
 		return n, nil
 	}
-	n := &node{chain: c, index: index, spec: c.plan.GetOperators()[index]}
+	n := &node{chain: c, index: index, spec: c.plan.GetOperators()[index], limits: noLimits}
 	c.nodes = append(c.nodes, n)
 	if err := c.useSession(n.spec.GetSession()); err != nil {
 		return nil, err
 	}
 	n.session = c.session
+	n.beginLimits(0) // the host tracks what a source covers from the first question on
 	if err := n.openTime(); err != nil {
 		return nil, err
 	}

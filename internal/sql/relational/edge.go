@@ -1,6 +1,8 @@
 package relational
 
 import (
+	"cmp"
+
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -201,7 +203,7 @@ func (e *edge) endStep(checkpoint uint64) error {
 	if err := e.local.flush(); err != nil {
 		return err
 	}
-	if err := e.sendStall(checkpoint); err != nil {
+	if err := cmp.Or(e.sendStall(checkpoint), e.sendCovered()); err != nil {
 		return err
 	}
 	for _, r := range e.from.reports {

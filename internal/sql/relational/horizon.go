@@ -172,7 +172,14 @@ func (h *horizon) fire(handle func([]Timer, []Ref) error) error {
 }
 
 // countLate counts rows that are left out because their state is gone (rule Q23).
-func (h *horizon) countLate(at, weight int64) {
+func (h *horizon) countLate(at, weight int64) { h.reportLate(at, weight, "It is left out") }
+
+// countPartlyUsed counts rows of a join for which some state may be gone (rule Q92).
+func (h *horizon) countPartlyUsed(at, weight int64) {
+	h.reportLate(at, weight, "It is joined with the rows that are still kept, but may have missed others")
+}
+
+func (h *horizon) reportLate(at, weight int64, effect string) {
 	n := h.node
 	n.late += uint64(max(weight, -weight))
 	if at <= beforeAll+2 {
@@ -180,7 +187,7 @@ func (h *horizon) countLate(at, weight int64) {
 	}
 	n.chain.host.Late(n.index, func() string {
 		shown := value.AppendText(nil, n.chain.session, h.spec.GetTime().GetType(), value.Int(at))
-		return fmt.Sprintf("a row whose window or partner has the time %s reached %s after that time was closed", shown, n.label())
+		return fmt.Sprintf("a row whose window or partner has the time %s reached %s after that time was closed. %s", shown, n.label(), effect)
 	})
 }
 

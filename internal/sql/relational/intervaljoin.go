@@ -21,6 +21,9 @@ type intervalJoin struct {
 	earliest     []int64
 }
 
+// unknownPartners is added to the partners of a late row. Some may be gone, so that row is never emitted as unmatched (rule Q92).
+const unknownPartners = 1 << 48
+
 func newIntervalJoin(n *node) (j *intervalJoin, err error) {
 	j = &intervalJoin{}
 	n.chain.track(&j.size)
@@ -97,16 +100,21 @@ func (j *intervalJoin) process(side int, deltas []delta) error {
 func (j *intervalJoin) apply(side int, d delta, since int64) error {
 	own, opposite := j.horizons[side], j.horizons[1-side]
 	until := j.timeOf(side, d.row)
-	switch {
-	case d.key == nil || until == beforeAll:
+	if d.key == nil || until == beforeAll {
 		return j.emitUnmatched(side, d.row, d.weight)
-	case since != beforeAll && (opposite.isPast(since) || opposite.isClosed(d.key, since, until)):
+	}
+	late := since != beforeAll && (opposite.isPast(since) || opposite.isClosed(d.key, since, until))
+	if late && !j.spec.GetAppends() { // a retraction would not find the same partners
 		opposite.countLate(since, d.weight)
 		return nil
 	}
 	partners, err := j.match(side, d, since)
 	if err != nil {
 		return err
+	}
+	if late {
+		opposite.countPartlyUsed(since, d.weight)
+		partners += unknownPartners
 	}
 	keep := !own.isPast(until) // otherwise any further partner is late
 	if keep {
@@ -195,7 +203,7 @@ func (j *intervalJoin) store(side int) error {
 	for rows := range slices.Chunk(j.recent[side].takeThrough(never), batchRows) {
 		j.expected = j.expected[:0]
 		for _, r := range rows {
-			j.expected = append(j.expected, Ref{[]byte(r.key), j.chain.timedEntry(r.time, r.row, 0).field})
+			j.expected = append(j.expected, Ref{[]byte(r.key), j.fieldOf(r)})
 		}
 		j.stored[side].Expect(j.expected)
 		for i, r := range rows {
@@ -215,6 +223,14 @@ func (j *intervalJoin) store(side int) error {
 		}
 	}
 	return nil
+}
+
+// fieldOf keeps a late row apart from an equal one that came in time, whose partners are known.
+func (j *intervalJoin) fieldOf(r timedRow) []byte {
+	if r.partners >= unknownPartners {
+		return rowField(append(appendTime(nil, r.time), 0), r.row)
+	}
+	return j.chain.timedEntry(r.time, r.row, 0).field
 }
 
 func (j *intervalJoin) expire() error {

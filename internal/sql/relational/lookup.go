@@ -7,11 +7,12 @@ import (
 )
 
 // lookup joins each left row once with the right side. Left rows wait for a step at which the right side is neither held nor has
-// errors, so they never see a part of a transaction or of the first reading.
+// errors, so they never see a part of a transaction or of the first reading. They also wait until the right side has
+// everything that was committed before they were read.
 type lookup struct {
 	pairs
+	lookupWait
 	stored   *bag
-	waiting  *pending
 	errors   *errorCount
 	keyOf    keyFunc
 	expected []Ref
@@ -27,7 +28,7 @@ func newLookup(n *node) (l *lookup, err error) {
 	if l.stored, err = n.bag(rightState); err != nil {
 		return nil, err
 	}
-	if l.waiting, err = newPending(n, onlyKey); err != nil {
+	if l.lookupWait, err = newLookupWait(n); err != nil {
 		return nil, err
 	}
 	if l.errors, err = newErrorCount(n); err != nil {
@@ -48,14 +49,14 @@ func (l *lookup) process(side int, deltas []delta) error {
 	if side == left && l.settled {
 		return l.joinAll(deltas)
 	}
+	if side == left {
+		return l.enqueue(deltas)
+	}
 	entries := make([]entry, len(deltas))
 	l.expected = l.expected[:0]
 	for i, d := range deltas {
 		entries[i] = l.chain.entryOf(nil, d.row, d.weight)
 		l.expected = append(l.expected, Ref{d.key, entries[i].field})
-	}
-	if side == left {
-		return l.waiting.add(entries)
 	}
 	l.stored.Expect(l.expected)
 	for i, d := range deltas {
@@ -70,15 +71,21 @@ func (l *lookup) step(checkpoint uint64) (err error) {
 	if l.held, err = l.errors.hold(checkpoint, right); err != nil {
 		return err
 	}
-	if l.held != "" {
-		return l.waiting.store()
+	if err := l.findRestored(); err != nil {
+		return err
 	}
-	l.settled = inputEnds(l.chain.plan, l.spec, right)
-	defer l.startCount()
-	return l.waiting.drain(nil, l.join)
+	if l.held == "" {
+		l.settled = inputEnds(l.chain.plan, l.spec, right)
+		l.startCount()
+		if err := l.release(checkpoint); err != nil {
+			return err
+		}
+	}
+	return l.keepRest(checkpoint)
 }
 
 func (l *lookup) join(entries []sortedEntry) (err error) {
+	l.inBefore -= uint64(len(entries)) // the limit on pairs counts these rows as input of this step
 	deltas := make([]delta, len(entries))
 	for i, e := range entries {
 		d := &deltas[i]

@@ -65,6 +65,8 @@ func newOperator(n *node) (operator, error) {
 		return newClock(n)
 	case *planv1.Operator_Delegate:
 		return newDelegate(n)
+	case *planv1.Operator_AsOf:
+		return newAsOfJoin(n)
 	case *planv1.Operator_Lookup:
 		return newLookup(n)
 	case *planv1.Operator_Gate:
@@ -94,9 +96,9 @@ type node struct {
 	queue *queue
 	// `reports` has what the sources have said about the next barrier.
 	reports []report
-	// `horizons` has one element for each side. Time does not advance at the steps up to the checkpoint `stalled`.
+	// `horizons` has one element for each side.
 	horizons [2]*horizon
-	stalled  uint64
+	limits   limits
 	// `timestamp` is nil unless the operator is a source with event time.
 	timestamp expr.Func
 	// sawNullTime is set once the host has been told of a null event time.
@@ -141,9 +143,8 @@ func (n *node) hold(checkpoint uint64, side int) string {
 }
 
 func (n *node) endStep(checkpoint uint64) error {
-	if n.stalled < checkpoint {
-		n.moveHorizons()
-	}
+	n.beginLimits(checkpoint)
+	n.moveHorizons()
 	if err := n.stepOperator(checkpoint); err != nil {
 		return blame(n.spec.GetBuild(), err)
 	}
@@ -152,6 +153,7 @@ func (n *node) endStep(checkpoint uint64) error {
 			return err
 		}
 	}
+	n.limits = noLimits
 	n.reports = slices.DeleteFunc(n.reports, func(r report) bool { return r.checkpoint <= checkpoint })
 	return nil
 }

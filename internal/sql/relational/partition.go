@@ -87,6 +87,10 @@ func (w *window) addMember(p *partition, e entry, after int64) (err error) {
 		}
 	}
 	m.time = w.horizon.timeIn(m.values)
+	if e.count == 0 && m.time <= p.closed {
+		w.horizon.countLate(m.time, after)
+		return nil
+	}
 	p.members = append(p.members, m)
 	if err := w.chain.meter.Use(memberOverhead + 2*len(e.row) + len(m.sortKey) + valueOverhead*len(m.values)); err != nil {
 		return err

@@ -37,8 +37,10 @@ func (c *Chain) partitioning(o *planv1.Operator, side int) (keyFunc, error) {
 	}, nil
 }
 
-// joinOf returns the join of a join or a lookup, and otherwise nil.
-func joinOf(o *planv1.Operator) *planv1.Join { return cmp.Or(o.GetJoin(), o.GetLookup().GetJoin()) }
+// joinOf returns the join of a join, a lookup or an as-of join, and otherwise nil.
+func joinOf(o *planv1.Operator) *planv1.Join {
+	return cmp.Or(o.GetJoin(), o.GetLookup().GetJoin(), o.GetAsOf().GetJoin())
+}
 
 func joinSide(o *planv1.Operator, side int) *planv1.JoinSide {
 	if side == left {

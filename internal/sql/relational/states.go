@@ -45,7 +45,7 @@ func States(o *planv1.Operator) (values, sorted []string) {
 	case *planv1.Operator_Clock:
 		values = []string{numbersState}
 		bags = []string{rowsState}
-	case *planv1.Operator_Join:
+	case *planv1.Operator_Join, *planv1.Operator_AsOf:
 		bags = []string{leftState, rightState}
 	case *planv1.Operator_Aggregate:
 		values = []string{groupsState}

@@ -36,6 +36,8 @@ var storedQueries = map[string]string{
 	"join":                 `SELECT a.id, b.id AS other, md5(a.s || b.s) FROM a FULL JOIN b ON a.k = b.id`,
 	"interval join":        `SELECT c.id, v.id AS other FROM clicks c FULL JOIN views v ON c.k = v.k AND v.at BETWEEN c.at + interval '1 min' AND c.at + interval '4 min'`,
 	"lookup":               `SELECT v.id, md5(b.s) FROM visits v LEFT JOIN lookup(b) ON v.k = b.id`,
+	"as-of join":           `SELECT c.id, (SELECT v.id FROM views v WHERE v.k = c.k AND v.at < c.at ORDER BY v.at DESC LIMIT 1) AS other FROM clicks c`,
+	"changing as-of join":  `SELECT v.id, (SELECT md5(a.s) FROM a WHERE a.k = v.k AND a.id < v.id ORDER BY a.id DESC LIMIT 1) FROM visits v`,
 	"long keys":            `SELECT md5(s), count(*) FROM a GROUP BY s`,
 	"accumulators":         `SELECT k, count(*), sum(n), avg(id), sum(n::float8) AS floats, var_pop(n), bool_and(n > 0), sum(id * interval '1 s') AS time FROM a GROUP BY k`,
 	"kept arguments":       `SELECT k, count(DISTINCT n), min(id), md5(max(s COLLATE "C")) FROM a GROUP BY k`,

@@ -24,6 +24,8 @@ type TimeHost interface {
 	// Now returns the time at which the newest checkpoint began, which is the same in all subtasks. Before the first, it returns an
 	// earlier time.
 	Now() int64
+	// Covered returns the newest checkpoint such that the source has read all input that existed when that checkpoint completed.
+	Covered() uint64
 	// Timers returns one of the operator's [TimerStates].
 	Timers(operator int, name string) (Timers, error)
 	// Restored returns what [Chain.Snapshot] gave for an operator in each subtask, at the restored checkpoint.
@@ -65,15 +67,17 @@ type expirer interface {
 type timeRoles struct {
 	// `prompt` is set if no operator before this one keeps rows back until the step, so that time may also advance between steps.
 	// `waits` is set if this operator or a later one has a horizon.
-	prompt, waits []bool
+	// lookedUp is set if the rows of this operator reach the right side of a lookup.
+	prompt, waits, lookedUp []bool
 }
 
 func rolesOf(p *planv1.Plan) timeRoles {
 	all := p.GetOperators()
-	r := timeRoles{make([]bool, len(all)), make([]bool, len(all))}
+	r := timeRoles{make([]bool, len(all)), make([]bool, len(all)), make([]bool, len(all))}
 	for i, o := range all {
 		delays := slices.ContainsFunc(o.GetInputs(), func(in *planv1.Input) bool {
-			return !r.prompt[in.GetOperator()] || all[in.GetOperator()].GetWindow().GetStreams()
+			from := all[in.GetOperator()]
+			return !r.prompt[in.GetOperator()] || from.GetWindow().GetStreams() || from.GetAsOf() != nil
 		})
 		r.prompt[i] = o.GetSource() != nil || o.GetExpiry() != nil && !delays
 	}
@@ -81,9 +85,15 @@ func rolesOf(p *planv1.Plan) timeRoles {
 		r.waits[i] = r.waits[i] || o.GetExpiry() != nil
 		for _, in := range o.GetInputs() {
 			r.waits[in.GetOperator()] = r.waits[in.GetOperator()] || r.waits[i]
+			r.lookedUp[in.GetOperator()] = r.lookedUp[in.GetOperator()] || r.feedsTable(o, i, int(in.GetSide()))
 		}
 	}
 	return r
+}
+
+// feedsTable reports whether the rows on one side of an operator reach the right side of a lookup.
+func (r timeRoles) feedsTable(o *planv1.Operator, index, side int) bool {
+	return r.lookedUp[index] || o.GetLookup() != nil && side == right
 }
 
 func (c *Chain) eventTime() int64 {
@@ -133,24 +143,11 @@ func (n *node) advance() (err error) {
 // moveHorizons moves the operator's horizons to event time, and reports whether any has changed.
 func (n *node) moveHorizons() (moved bool) {
 	for _, h := range n.horizons {
-		if h != nil && h.move(n.chain.eventTime()) {
+		if h != nil && h.move(n.eventTime()) {
 			moved = true
 		}
 	}
 	return moved
-}
-
-// sendStall keeps time from advancing at this step in all later operators, if the sender still has rows for them (rule Q22).
-func (e *edge) sendStall(checkpoint uint64) error {
-	switch {
-	case e.from.held == "" && e.from.stalled < checkpoint:
-	case e.remote == nil:
-		e.local.to.stalled = checkpoint
-	case e.toAll != nil:
-		e.begin(wireStall, int64(checkpoint))
-		return e.toAll(nil, e.record)
-	}
-	return nil
 }
 
 // Snapshot returns what each operator with a horizon must know after a restore, at any parallelism (rule Q23).

@@ -71,7 +71,7 @@ func (w *window) process(_ int, deltas []delta) error {
 
 func (w *window) add(d delta) error {
 	at := w.horizon.timeIn(d.row)
-	if w.horizon.isGone(at) || w.end.isGone(w.end.timeIn(d.row)) {
+	if w.horizon.isGone(at) && !w.mayFollowHistory(at) || w.end.isGone(w.end.timeIn(d.row)) {
 		w.horizon.countLate(at, d.weight)
 		return nil
 	}
@@ -91,6 +91,18 @@ func (w *window) add(d delta) error {
 	p.size += size
 	w.size += size
 	return nil
+}
+
+// mayFollowHistory reports whether an old row is late only if its own partition has a final row of that time or later (rule Q92).
+func (w *window) mayFollowHistory(at int64) bool {
+	looksAhead := func(c *windowCall) bool {
+		return c.Function == planv1.WindowFunction_WINDOW_FUNCTION_LEAD || c.bounds[1].spec.GetDistance() > 0
+	}
+	if !w.window.GetStreams() || !w.spec.GetAppends() || w.horizon.isClosed(nil, at, at) || slices.ContainsFunc(w.calls, looksAhead) {
+		return false
+	}
+	// A floor takes event time, so only a row that has event time itself can tell whether its history is gone.
+	return w.end == nil || w.horizon.spec.GetFloor().GetCall() == nil && at > beforeAll+2 && !w.end.isPast(w.end.floor(at))
 }
 
 func (w *window) step(uint64) error {

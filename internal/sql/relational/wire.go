@@ -14,6 +14,7 @@ const (
 	wireError
 	wireReport
 	wireStall
+	wireCovered
 )
 
 func (e *edge) begin(kind byte, number int64) {
@@ -93,7 +94,9 @@ func (c *Chain) Receive(input int, key, record []byte) error {
 	case wireError:
 		return head.addError(side, string(d.rest), number)
 	case wireStall:
-		head.stalled = max(head.stalled, uint64(number))
+		return head.receiveStall(&d)
+	case wireCovered:
+		head.limits.covered = min(head.limits.covered, uint64(number))
 		return nil
 	case wireReport:
 		head.addReport(report{checkpoint: uint64(number), side: side, source: int(d.int()), hold: string(d.sized()), position: string(d.sized())})

@@ -47,6 +47,7 @@ func (f *follower) follow(ctx context.Context) error {
 	for _, text := range f.answer.GetWarnings() {
 		f.said[text] = true
 	}
+	defer f.reportLate()
 	for began := time.Now(); ; {
 		d, err := jobs.Describe(ctx, f.cluster, f.answer.GetName())
 		if err != nil {
@@ -125,6 +126,13 @@ func (f *follower) warn(since time.Time) {
 			f.said[text] = true
 			f.Note("warning: %s", view.Printable(text))
 		}
+	}
+}
+
+// reportLate prints the total of late rows, if there are any.
+func (f *follower) reportLate() {
+	if late := f.last.GetSummary().GetLate(); late > 0 {
+		f.Note("warning: %s since the job began, so the results may be incomplete", view.Plural(late, "late row", "late rows"))
 	}
 }
 

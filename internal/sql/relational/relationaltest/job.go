@@ -26,6 +26,8 @@ type Job struct {
 	IgnoresFuture bool
 	// Loading is the reason with which topics hold the gates, or empty.
 	Loading string
+	// TableLag is the number of checkpoints by which the tables of lookups are behind.
+	TableLag uint64
 	// FirstLate describes the first late row.
 	FirstLate string
 	// NullTime is the last message about a null event time.

@@ -267,7 +267,7 @@ func (r *reader) caughtUp() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.report.CurrentAt = r.sampledAt
-	if r.unreadTable() == nil {
+	if r.unreadTable() == nil || r.separate() { // a separate source holds the readers of an unread table itself
 		r.end, r.currentAt = r.state.Offset, r.sampledAt
 	}
 }
@@ -394,11 +394,11 @@ func (r *reader) Positions(dst []source.Position) []source.Position {
 	return append(dst, source.Position{NextOffset: r.state.Offset, LeaderEpoch: -1})
 }
 
-// RecentEnds implements [source.EndWatcher]. The end is known only while the reader keeps up with the server.
+// RecentEnds implements [source.EndWatcher]. Without `since`, the end is known only while the reader keeps up with the server.
 func (r *reader) RecentEnds(dst []int64, since time.Time) []int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if time.Since(r.currentAt) > sampleLife || r.currentAt.Before(since) {
+	if since.IsZero() && time.Since(r.currentAt) > sampleLife || r.currentAt.Before(since) {
 		return append(dst, -1)
 	}
 	return append(dst, r.end)

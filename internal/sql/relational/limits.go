@@ -1,0 +1,69 @@
+package relational
+
+import (
+	"encoding/binary"
+
+	"github.com/holdfast-io/holdfast/internal/sql/value"
+)
+
+// limits has what earlier operators have said about the next step. If a checkpoint is aborted, its limits also apply to the next one.
+type limits struct {
+	// Event time does not pass `time`, because an earlier lookup still has later rows (rule Q22).
+	time int64
+	// `covered` is the least [TimeHost.Covered] of the sources that a lookup reads as its table (rule Q91).
+	covered uint64
+}
+
+var noLimits = limits{value.Infinity, endOfInput}
+
+func (c *Chain) hasOlderNodes() bool {
+	return c.options.HasOlderNodes != nil && c.options.HasOlderNodes()
+}
+
+// beginLimits completes the limits at the start of a step.
+func (n *node) beginLimits(checkpoint uint64) {
+	switch c, source := n.chain, n.spec.GetSource(); {
+	case checkpoint == endOfInput:
+		n.limits = noLimits
+	case c.roles.lookedUp[n.index] && source.GetConnector() != nil && !source.GetBounded() && !c.hasOlderNodes():
+		n.limits.covered = c.host.Covered()
+	}
+}
+
+// eventTime returns the time up to which the operator has all its input.
+func (n *node) eventTime() int64 { return min(n.chain.eventTime(), n.limits.time) }
+
+// sendStall passes the limit of time on to all subtasks of the receiver.
+func (e *edge) sendStall(checkpoint uint64) error {
+	switch at := e.from.limits.time; {
+	case at == noLimits.time:
+	case e.remote == nil:
+		e.local.to.limits.time = min(e.local.to.limits.time, at)
+	case e.toAll != nil:
+		e.begin(wireStall, int64(checkpoint))
+		e.record = binary.AppendVarint(e.record, at)
+		return e.toAll(nil, e.record)
+	}
+	return nil
+}
+
+func (n *node) receiveStall(d *decoder) error {
+	at := value.MinusInfinity
+	if len(d.rest) > 0 { // release 0.4.0 sends no time
+		at = d.int()
+	}
+	n.limits.time = min(n.limits.time, at)
+	return d.err
+}
+
+func (e *edge) sendCovered() error {
+	switch c, covered := e.from.chain, e.from.limits.covered; {
+	case covered == noLimits.covered || !c.roles.feedsTable(c.plan.GetOperators()[e.receiver], e.receiver, e.local.side):
+	case e.remote == nil:
+		e.local.to.limits.covered = min(e.local.to.limits.covered, covered)
+	default:
+		e.begin(wireCovered, int64(covered))
+		return e.send(nil)
+	}
+	return nil
+}
