@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-suites=(flink python sql-nexmark connectors failover publish recovery languages jobs sql sql-modes sql-serve tpch large-state)
+suites=(flink python sql-nexmark sql-asof connectors failover publish recovery languages jobs sql sql-modes sql-serve tpch large-state)
 commit=$(git rev-parse --short=8 HEAD)
 results=$PWD/build/figures/$commit
 
@@ -21,7 +21,7 @@ unchanged() {
 # check_needs SUITE
 check_needs() {
   case $1 in
-    flink | sql-nexmark | connectors) [ -d "${FLINK_LIB:-}" ] || fail "$1 needs FLINK_LIB, the directory with Flink's jars" ;;
+    flink | sql-nexmark | sql-asof | connectors) [ -d "${FLINK_LIB:-}" ] || fail "$1 needs FLINK_LIB, the directory with Flink's jars" ;;
     tpch) [ -f "${TPCH_DIR:-}/lineitem.csv" ] || fail "tpch needs TPCH_DIR, the directory with the files of tpchgen-cli csv -s 0.1" ;;
   esac
 }
@@ -64,6 +64,7 @@ measure() {
     # Pathway and Quix Streams take minutes for sessions.
     python) by_turns bench-nexmark -steady 5s -events 300000 python,python-sql,quix,bytewax,pathway/join,table python,bytewax/sessions ;;
     # On the other queries, Flink is far slower on RocksDB than on the heap.
+    sql-asof) go_benchmarks bench-sql -bench=AsOfJoin -sql.lap=1100000 ;;
     sql-nexmark) go_benchmarks bench-sql -bench=Nexmark -sql.lap=240000 -sql.rocksdb=q3,q15,q17,q18 ;;
     connectors) by_turns bench-nexmark go,flink,psql/append/400000 go,flink/upsert,parquet/400000 go,flink/avro-nodes/4000000 ;;
     failover) at_once bin/holdfast bench failover --kills 30 ;;

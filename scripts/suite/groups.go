@@ -76,6 +76,7 @@ var commitGroups = []group{
 		name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^Test(Generated_|Memory_|Recomputed_Equals|Serve_(AllThree|Trouble)|Shop_)",
 		env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "postgres"),
 	},
+	{name: "sql", tier: everyCommit, packages: list("integration/e2e/sql"), tests: "^TestTopics_", needs: list("programs", "kafka", "postgres")},
 	{
 		name: "sql", tier: everyCommit, packages: list("integration/e2e/operating"), tests: "^TestServed$", flags: list("-histories=1", "-seed=2"),
 		needs: list("programs", "postgres"),
@@ -225,6 +226,10 @@ var rotationGroups = []group{
 	{
 		name: "postgres", tier: rotation, part: 8, packages: list("integration/e2e/sql"), tests: "^TestExtensions_", variant: true,
 		needs: list("programs"), goTest: list("scripts/postgres-newest.sh", "--extensions", "go", "test"),
+	},
+	{
+		name: "topics", tier: rotation, part: 6, packages: list("integration/e2e/sql"), tests: "^TestTopics_", variant: true,
+		flags: list("-sql.topic-queries=15", "-sql.topic-seed=2"), env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "kafka", "postgres"),
 	},
 	// Two schemas have both locales.
 	{

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/holdfast-io/holdfast/integration/kafka"
-	"github.com/holdfast-io/holdfast/integration/nexmark/sqlsuite"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -20,12 +19,12 @@ const lapPartitions, batchEvents = 4, 1000
 // partition.
 type lap [][lapPartitions][]byte
 
-func newLap(g *sqlsuite.Generator, events int) lap {
+func newLap(next func() []byte, events int) lap {
 	l := make(lap, events/lapPartitions/batchEvents)
 	for i := range l {
 		for n := range batchEvents * lapPartitions {
 			p := n % lapPartitions
-			l[i][p] = appendRecord(l[i][p], n/lapPartitions, g.Next())
+			l[i][p] = appendRecord(l[i][p], n/lapPartitions, next())
 		}
 		for p, records := range l[i] {
 			l[i][p] = encodeBatch(records, batchEvents)

@@ -40,17 +40,28 @@ type track struct {
 	laps []lap
 }
 
-// BenchmarkNexmark appends events to a topic in laps, which Holdfast and Flink read by turns. A turn ends when a checkpoint has
-// committed the last offsets. Each ratio compares with the backend on which Flink is faster.
-func BenchmarkNexmark(b *testing.B) {
+func newTrack(b *testing.B, next func() []byte) *track {
 	t := &track{kafka: kafka.Own(b, 1, 1024), flinks: startFlinks(b)}
 	t.cluster = harness.Processes(b, harness.Options{Files: true, Flags: []string{"--debug-pprof"}})
 	t.dir = t.cluster.FilesDir()
 	require.NoError(b, os.WriteFile(filepath.Join(t.dir, "side.csv"), sqlsuite.SideInput(), 0o600))
-	events := sqlsuite.NewGenerator(sqlsuite.DefaultRate)
 	for range 1 + *timedLaps {
-		t.laps = append(t.laps, newLap(events, *lapEvents))
+		t.laps = append(t.laps, newLap(next, *lapEvents))
 	}
+	return t
+}
+
+// BenchmarkAsOfJoin is like BenchmarkNexmark, for an as-of join and Flink's temporal join.
+func BenchmarkAsOfJoin(b *testing.B) {
+	t := newTrack(b, new(sqlsuite.Versions).Next)
+	b.Run("warm-up", func(b *testing.B) { t.warmUp(b, sqlsuite.AsOfJoin) })
+	b.Run("join", func(b *testing.B) { t.race(b, sqlsuite.AsOfJoin, t.flinks) })
+}
+
+// BenchmarkNexmark appends events to a topic in laps, which Holdfast and Flink read by turns. A turn ends when a checkpoint has
+// committed the last offsets. Each ratio compares with the backend on which Flink is faster.
+func BenchmarkNexmark(b *testing.B) {
+	t := newTrack(b, sqlsuite.NewGenerator(sqlsuite.DefaultRate).Next)
 	var ratios []float64
 	for i, q := range sqlsuite.Queries() {
 		if i == 0 {

@@ -30,8 +30,7 @@ func newPartitioned(t *testing.T, k *kafka.Cluster) partitioned {
 	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(k.Bootstrap, ",")...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	require.NoError(t, err)
 	t.Cleanup(client.Close)
-	server := fmt.Sprintf(`CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s');`, k.Bootstrap)
-	return partitioned{t, client, k.Topic("events", timePartitions), server}
+	return partitioned{t, client, k.Topic("events", timePartitions), busOf(k)}
 }
 
 // writeShare writes every third value to a partition.

@@ -19,6 +19,7 @@ var flinkForms = [][2]string{
 	{`window_start, window_end\nFROM session\(bid, (.*), bidder\).*`, `session_start($1), session_end($1) FROM bid GROUP BY bidder, session($1)`},
 	{` JOIN lookup\(side_input\) s ON s.id = (.*)`, `, LATERAL TABLE(side_input($1)) AS s(label)`},
 	{`\(regexp_match\((url, '[^']*')\)\)\[2\]`, `regexp_extract($1, 2)`},
+	{`LATERAL \(SELECT reserve FROM auction .*`, `auction_versions FOR SYSTEM_TIME AS OF b.date_time AS a ON a.id = b.auction`},
 	{`split_part\(url, '/', (\d)\)`, `split_index(url, '/', $1 - 1)`},
 }
 

@@ -18,3 +18,6 @@ FROM events WHERE event_type = 1;
 
 CREATE VIEW bid (auction, bidder, price, channel, url, date_time, extra) AS
 SELECT bid.auction, bid.bidder, bid.price, bid.channel, bid.url, `dateTime`, bid.extra FROM events WHERE event_type = 2;
+
+CREATE VIEW auction_versions AS SELECT id, reserve, date_time
+FROM (SELECT id, reserve, date_time, row_number() OVER (PARTITION BY id ORDER BY date_time DESC) AS place FROM auction) WHERE place = 1;
