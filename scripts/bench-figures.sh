@@ -64,7 +64,7 @@ measure() {
     # Pathway and Quix Streams take minutes for sessions.
     python) by_turns bench-nexmark -steady 5s -events 300000 python,python-sql,quix,bytewax,pathway/join,table python,bytewax/sessions ;;
     # On the other queries, Flink is far slower on RocksDB than on the heap.
-    sql-asof) go_benchmarks bench-sql -bench=AsOfJoin -sql.lap=1100000 ;;
+    sql-asof) go_benchmarks bench-sql -bench=AsOfJoin -sql.lap=1100000 -sql.rocksdb=none ;;
     sql-nexmark) go_benchmarks bench-sql -bench=Nexmark -sql.lap=240000 -sql.rocksdb=q3,q15,q17,q18 ;;
     connectors) by_turns bench-nexmark go,flink,psql/append/400000 go,flink/upsert,parquet/400000 go,flink/avro-nodes/4000000 ;;
     failover) at_once bin/holdfast bench failover --kills 30 ;;

@@ -52,10 +52,10 @@ func newTrack(b *testing.B, next func() []byte) *track {
 }
 
 // BenchmarkAsOfJoin is like BenchmarkNexmark, for an as-of join and Flink's temporal join.
+// Its first lap warms the JVM up.
 func BenchmarkAsOfJoin(b *testing.B) {
 	t := newTrack(b, new(sqlsuite.Versions).Next)
-	b.Run("warm-up", func(b *testing.B) { t.warmUp(b, sqlsuite.AsOfJoin) })
-	b.Run("join", func(b *testing.B) { t.race(b, sqlsuite.AsOfJoin, t.flinks) })
+	b.Run("join", func(b *testing.B) { t.race(b, sqlsuite.AsOfJoin, t.flinksFor(sqlsuite.AsOfJoin)) })
 }
 
 // BenchmarkNexmark appends events to a topic in laps, which Holdfast and Flink read by turns. A turn ends when a checkpoint has
@@ -70,15 +70,19 @@ func BenchmarkNexmark(b *testing.B) {
 		if q.Name == "q6" { // Flink cannot run it
 			continue
 		}
-		flinks := t.flinks
-		if q.Stateless || *onRocksDB != "" && !slices.Contains(strings.Split(*onRocksDB, ","), q.Name) {
-			flinks = flinks[:min(1, len(flinks))]
-		}
-		b.Run(q.Name, func(b *testing.B) { ratios = append(ratios, t.race(b, q, flinks)) })
+		b.Run(q.Name, func(b *testing.B) { ratios = append(ratios, t.race(b, q, t.flinksFor(q))) })
 	}
 	if len(t.flinks) > 0 && len(ratios) > 0 {
 		fmt.Printf("geometric mean %.2f, worst %.2f\n", geometricMean(ratios), slices.Min(ratios))
 	}
+}
+
+// flinksFor leaves out RocksDB unless a query needs it.
+func (t *track) flinksFor(q sqlsuite.Query) []*flink {
+	if q.Stateless || *onRocksDB != "" && !slices.Contains(strings.Split(*onRocksDB, ","), q.Name) {
+		return t.flinks[:min(1, len(t.flinks))]
+	}
+	return t.flinks
 }
 
 func geometricMean(values []float64) float64 {
