@@ -62,3 +62,25 @@ func (d *database) keywordsAreLabels() {
 		}
 	}
 }
+
+func TestRecipes_MergeTopicsAndRankInTheDatabase(t *testing.T) {
+	d := startComputing(t, english)
+	d.reset(timedSchema, "a", "b")
+	const ranked = `SELECT * FROM (SELECT m, s, rank() OVER (PARTITION BY m ORDER BY count(*) DESC, s)
+		FROM (SELECT date_trunc('minute', at) m, substr('aBc', 1 + k, 1) s FROM a) x GROUP BY m, s) y WHERE rank <= 2`
+	const first, second = "SELECT k, v::bigint, at FROM a", "SELECT -k, 7, at FROM b"
+	all := []*comparison{
+		d.compare(1, timedTopics+asView(ranked), ranked),
+		d.compare(2, timedTopics+"INSERT INTO appended "+first+"; INSERT INTO appended "+second, first+" UNION ALL "+second),
+	}
+	for _, ids := range []string{"1, 8", "9, 20"} {
+		rows := " SELECT i, i % 3, i, timestamptz '2024-01-01' + i * interval '11 s' FROM generate_series(" + ids + ") i;"
+		d.run("INSERT INTO a" + rows + "INSERT INTO b" + rows)
+		changes := d.changes()
+		for _, c := range all {
+			if c.job != nil {
+				c.report(ids, cmp.Or(c.feed(changes), c.checkUnlessLate(&sqlcheck.Timed{})))
+			}
+		}
+	}
+}

@@ -3,6 +3,7 @@ package bind
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/sqlc-dev/oliphant/ast"
@@ -46,6 +47,7 @@ func (b *binder) insert(s *ast.InsertStmt) error {
 			return err
 		}
 	}
+	written := b.written
 	to, err := b.sinkOf(t, columns, offset)
 	if err != nil {
 		return err
@@ -63,7 +65,32 @@ func (b *binder) insert(s *ast.InsertStmt) error {
 		}
 	}
 	o.Query = q.node.Select(assigned)
+	for _, earlier := range b.script.Outputs {
+		if continues(o, earlier) {
+			b.written = written
+			return b.appendRows(earlier, o.Query)
+		}
+	}
 	return b.addOutput(o)
+}
+
+// continues reports whether an INSERT writes the same columns of the same target as an earlier one, in no particular order.
+func continues(o, earlier *logical.Output) bool {
+	a, b := o.Table, earlier.Table
+	sameColumn := func(x, y *planv1.Column) bool { return proto.Equal(x, y) }
+	sameEndpoint := a.Endpoint.Connector == b.Endpoint.Connector && maps.Equal(a.Endpoint.Properties, b.Endpoint.Properties)
+	return sameEndpoint && a.Endpoint.Connector != logical.Blackhole && a.Name == b.Name && slices.Equal(a.Topics, b.Topics) &&
+		slices.EqualFunc(a.Columns, b.Columns, sameColumn) && slices.Equal(a.Key, b.Key) && !earlier.Owned && len(o.Order)+len(earlier.Order) == 0
+}
+
+// appendRows adds a query to an output, as UNION ALL would.
+func (b *binder) appendRows(o *logical.Output, rows *logical.Node) error {
+	columns := rows.Columns()
+	for i, t := range o.Query.Types {
+		columns[i] = logical.Relabel(columns[i], t)
+	}
+	o.Query = logical.UnionOf(o.Query.Types, o.Query, rows.Select(columns))
+	return b.spendOnTree(rows, 0)
 }
 
 func (b *binder) insertQuery(s *ast.InsertStmt, columns []*planv1.Column) (*query, error) {

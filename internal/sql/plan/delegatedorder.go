@@ -16,8 +16,9 @@ import (
 
 // ranked returns the rows of a node that a top needs, each with its dense rank in the database's order.
 func (r *rewriter) ranked(in *logical.Node, top *planv1.Top) *logical.Node {
-	if in.HasEventTime() {
-		r.reject(refusal.Unsupported(-1, "an order that only the database knows, for rows with event time,", `add COLLATE "C" to order by bytes`))
+	if in.HasEventTime() && onlyAppends(r.output) { // the ranks never become final
+		r.reject(refusal.Unsupported(r.output.Offset, "an order that only the database knows, for rows with event time and an append-only target,",
+			`add COLLATE "C" to order by bytes`))
 	}
 	d := r.newDelegate()
 	d.Top = top

@@ -35,6 +35,8 @@ func (d *described) howToBound() string {
 	switch {
 	case d.GetAggregate() != nil:
 		return "add a window of event time, such as its date, to GROUP BY or DISTINCT"
+	case d.GetDelegate().GetTop() != nil:
+		return `add COLLATE "C" to the texts of this order, so that a window of event time can end it`
 	case d.GetTop() != nil:
 		return "add a window of event time, such as its date, to DISTINCT ON or PARTITION BY"
 	case d.GetWindow() != nil:

@@ -51,6 +51,7 @@ func rewrite(bound *bind.Script, observe logical.Observer) error {
 	r := newRewriter(bound)
 	for _, p := range passes {
 		for _, o := range bound.Outputs {
+			r.output = o
 			r.budget = maxCopied
 			r.subqueryRemover.work = 0
 			before := o.Query
@@ -76,6 +77,8 @@ const (
 // rewriter rewrites the queries of a script. It skips rewrites that would make them too large.
 type rewriter struct {
 	script *bind.Script
+	// `output` has the query that is being rewritten.
+	output *logical.Output
 	budget int
 	// err is the first refusal.
 	err             error

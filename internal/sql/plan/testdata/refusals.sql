@@ -107,7 +107,7 @@ INSERT INTO ^totals (total) SELECT cents FROM orders -- can only append
 INSERT INTO ^urls SELECT max(url COLLATE "C") FROM clicks -- changelog
 INSERT INTO ^urls SELECT a.url FROM clicks a LEFT JOIN clicks b USING (customer) -- changelog
 INSERT INTO urls TABLE ^urls -- its own target
-INSERT INTO urls SELECT 'a'; INSERT INTO ^urls VALUES (1), ('b') -- twice
+INSERT INTO urls SELECT 'a'; INSERT INTO ^urls SELECT 2 ORDER BY 1 -- twice
 CREATE FOREIGN TABLE f (a int OPTIONS (field 'b')) SERVER disk OPTIONS (path 'out', format 'csv'); INSERT INTO ^f SELECT 1 -- option field
 CREATE FOREIGN TABLE f (a int) SERVER disk OPTIONS (path 'out', format 'csv'); INSERT INTO f SELECT 1 FROM ^read_csv('o*/*.csv') -- its own target
 CREATE FOREIGN TABLE f (a int) SERVER disk OPTIONS (path 'in'); TABLE ^f -- format
