@@ -116,3 +116,16 @@ func TestBulk_ALongHoldKeepsTheStateSmall(t *testing.T) {
 		j.expect("699|1")
 	})
 }
+
+func TestBulk_RestoredRowsCountAsTheInputOfAJoin(t *testing.T) {
+	runWith(t, relational.Options{Bulk: true, MaxPairs: 10}, "CREATE MATERIALIZED VIEW v AS SELECT count(*) FROM t x JOIN t y USING (s)", func(j *testJob) {
+		for id := range 200 {
+			j.follow(upsert(fmt.Sprint(id), fmt.Sprint(id)))
+		}
+		for range 3 { // the job may restart after each
+			j.checkpoint("the source is")
+		}
+		j.follow(boundary)
+		j.expect("200")
+	})
+}

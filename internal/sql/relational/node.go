@@ -94,6 +94,8 @@ type node struct {
 	edges    []*edge
 	// `queue` takes the input in place of the operator. It may be nil.
 	queue *queue
+	// queuedBefore counts the rows that an earlier attempt has left in that queue.
+	queuedBefore int64
 	// `reports` has what the sources have said about the next barrier.
 	reports []report
 	// `horizons` has one element for each side.

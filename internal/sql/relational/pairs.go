@@ -89,7 +89,7 @@ const maxPairsPerRow = 100
 // count stops a join that explodes. An update retracts as many pairs as it adds, so it does not count.
 func (p *pairs) count(weight int64) error {
 	p.formed += int64(cmp.Compare(weight, 0))
-	if taken := int64(p.in - p.inBefore); p.formed > p.chain.options.MaxPairs && p.formed > maxPairsPerRow*taken {
+	if taken := int64(p.in-p.inBefore) + p.queuedBefore; p.formed > p.chain.options.MaxPairs && p.formed > maxPairsPerRow*taken {
 		return fmt.Errorf(`%w: %s has formed more than %d pairs for only %d rows. Check its condition, or SET "sql.max-pairs" higher`,
 			ErrTooLarge, p.spec.GetUid(), p.chain.options.MaxPairs, taken)
 	}

@@ -114,6 +114,7 @@ func (q *queue) open() error {
 		if l := &q.lanes[i]; len(header) == 3 {
 			l.taken, l.last, l.rows = header[0], header[1], header[2]
 			q.rows += l.rows
+			q.queuedBefore += l.rows
 		}
 	}
 	return nil
