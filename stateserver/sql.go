@@ -50,7 +50,7 @@ func (withoutSQL) SubmitProgram(context.Context, *holdfastv1.SubmitRequest) (*ho
 	return nil, errWithoutSQL
 }
 
-func (withoutSQL) Continues(_, _ *holdfastv1.JobSpec) bool { return true }
+func (withoutSQL) CheckRollback(_, _ *holdfastv1.JobSpec) error { return nil }
 
 func (withoutSQL) Verify(context.Context, *holdfastv1.VerifySqlRequest) (*holdfastv1.VerifySqlResponse, error) {
 	return nil, errWithoutSQL

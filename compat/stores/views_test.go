@@ -17,6 +17,7 @@ import (
 var viewsOfJobs = map[string][][2]string{
 	"over-tables": {
 		{"revenue", "SELECT c.country AS name, sum(o.cents) + max(o.cents) AS n FROM orders o JOIN customers c ON c.id = o.customer GROUP BY 1"},
+		{"placed", "SELECT o.id AS name, c.country AS n FROM orders o JOIN customers c ON c.id = o.customer"}, // a new job would share this join
 		{"running", "SELECT id AS name, sum(cents) OVER (PARTITION BY customer ORDER BY id) AS n FROM orders"},
 	},
 	"over-a-topic": {

@@ -91,9 +91,8 @@ func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescr
 		return nil
 	}
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
-	if !j.s.cfg.SQL.Continues(was.Spec, cur.Spec) {
-		return coordinator.Failure(incompatible, fmt.Sprintf("generation %d has another query, whose state is gone; submit its script with --rebuild", was.Generation),
-			"job_id", cur.Summary.JobId)
+	if err := j.s.cfg.SQL.CheckRollback(was.Spec, cur.Spec); err != nil {
+		return coordinator.Failure(incompatible, fmt.Sprintf("cannot roll back to generation %d: %v", was.Generation, err), "job_id", cur.Summary.JobId)
 	}
 	if r.FromTakeOver {
 		return nil

@@ -25,8 +25,8 @@ type SQL interface {
 	// Submit answers the call SubmitSql, and Verify the call VerifySql.
 	Submit(context.Context, *holdfastv1.SubmitSqlRequest) (*holdfastv1.SubmitSqlResponse, error)
 	Verify(context.Context, *holdfastv1.VerifySqlRequest) (*holdfastv1.VerifySqlResponse, error)
-	// Continues reports whether the plan of `next` can use the state of `earlier`. It returns true unless both are SQL jobs.
-	Continues(next, earlier *holdfastv1.JobSpec) bool
+	// CheckRollback returns why `target` cannot use the state of `current`. It returns nil unless both are SQL jobs.
+	CheckRollback(target, current *holdfastv1.JobSpec) error
 	// SubmitProgram answers the call Submit for a program that declares queries.
 	SubmitProgram(context.Context, *holdfastv1.SubmitRequest) (*holdfastv1.SubmitResponse, error)
 }

@@ -141,9 +141,9 @@ func (x *expansion) storedPlan(d *declared) (*stored, error) {
 
 func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
 	earlier, _ := readQuery(x.continued, d.Uid) // a damaged plan has no defaults to keep
-	script, err := plan.Compile(ctx, plan.Request{
+	script, err := compileFitting(ctx, plan.Request{
 		Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program, FormerEdition: x.keepsFormerEdition() || earlier.hasFormerEdition(),
-	})
+	}, d.fitting(earlier))
 	if err != nil {
 		return nil, err
 	}
@@ -183,6 +183,17 @@ func (d *declared) nameOperators(p *planv1.Plan) error {
 		}
 	}
 	return err
+}
+
+// fitting returns the test of compileFitting for the earlier plan of a query, which may be nil.
+func (d *declared) fitting(earlier *stored) func(*planv1.Plan) bool {
+	if earlier == nil {
+		return nil
+	}
+	return func(p *planv1.Plan) bool {
+		named := proto.CloneOf(p)
+		return d.nameOperators(named) == nil && continues(named, earlier.plan)
+	}
 }
 
 // drops reports whether the submission may discard the state of a query.

@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"regexp"
 
@@ -12,11 +13,18 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Continues implements admin.SQL.
-func (*Service) Continues(next, earlier *holdfastv1.JobSpec) bool {
-	a, _ := readStored(next.GetOperators()) // a damaged plan does not run
-	b, _ := readStored(earlier.GetOperators())
-	return a == nil || b == nil || continues(a.plan, b.plan)
+// CheckRollback implements admin.SQL.
+func (*Service) CheckRollback(target, current *holdfastv1.JobSpec) error {
+	a, _ := readStored(target.GetOperators()) // a damaged plan does not run
+	b, _ := readStored(current.GetOperators())
+	switch {
+	case a == nil || b == nil:
+	case !continues(a.plan, b.plan):
+		return errors.New("it has another query, whose state is gone; submit its script with --rebuild")
+	case hasBulk(current) && !hasBulk(target):
+		return errors.New("it cannot read the state that the job has stored since the upgrade; submit its script again, which keeps that state")
+	}
+	return nil
 }
 
 // continues reports whether a plan can continue from the state of an earlier one.

@@ -102,9 +102,12 @@ func (e manualRebuild) Error() string {
 
 // repair replaces the current job if a new plan or a rebuild ends its trouble, and reports whether it did.
 func (x *submission) repair(ctx context.Context, old *stored, t trouble) (replaced bool, err error) {
-	next := old
+	next, continued := old, old
+	if t == diverged {
+		continued = nil
+	}
 	if x.request.GetText() != "" {
-		if next, err = x.compile(ctx); next == nil {
+		if next, err = x.compile(ctx, continued); next == nil {
 			return false, err
 		}
 		next.script.Digest = old.script.Digest

@@ -138,7 +138,7 @@ func (x *submission) run(ctx context.Context) error {
 		return x.submit(ctx, earlier, earlier)
 	}
 	x.formerEdition = x.formerEdition || earlier.hasFormerEdition()
-	next, err := x.compile(ctx)
+	next, err := x.compile(ctx, earlier)
 	if next == nil {
 		return err
 	}
@@ -155,9 +155,9 @@ func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
 	}
 }
 
-// compile plans the script. It returns no plan for EXPLAIN and DROP, which it runs.
-func (x *submission) compile(ctx context.Context) (*stored, error) {
-	script, err := plan.Compile(ctx, x.planRequest(x.request))
+// compile plans the script, for the state of `earlier` unless that is nil. It returns no plan for EXPLAIN and DROP, which it runs.
+func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, error) {
+	script, err := compileFitting(ctx, x.planRequest(x.request), earlier.fitting())
 	if err != nil {
 		return nil, err
 	}

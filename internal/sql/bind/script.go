@@ -46,6 +46,8 @@ type Request struct {
 	Declared bool
 	// FormerEdition is set if topics and files have the defaults of release 0.4.0 (rule Q103).
 	FormerEdition bool
+	// FormerPlan asks for the joins and the local windows of release 0.4.0 (rule Q115).
+	FormerPlan bool
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.
@@ -65,6 +67,8 @@ type Script struct {
 	NowOffset int32
 	// Obstacles is nil unless the script is planned only to find all its refusals.
 	Obstacles *Obstacles
+	// FormerPlan is as in the Request.
+	FormerPlan bool
 }
 
 // Drop names the table of a materialized view, and the job that maintains it.
@@ -137,7 +141,7 @@ func newBinder(ctx context.Context, r Request) (*binder, []*ast.RawStmt, error) 
 		return nil, nil, err
 	}
 	b := &binder{
-		ctx: ctx, request: r, script: Script{Session: &planv1.Session{}, Settings: map[string]string{}},
+		ctx: ctx, request: r, script: Script{Session: &planv1.Session{}, Settings: map[string]string{}, FormerPlan: r.FormerPlan},
 		servers: map[string]*server{}, tables: map[tableName]*foreignTable{}, views: map[tableName]*query{},
 		functions: map[string]*function{}, files: map[string]*foreignTable{}, sinks: map[string]*logical.Endpoint{},
 		refused: map[tableName]*refusedView{},

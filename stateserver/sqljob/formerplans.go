@@ -1,0 +1,60 @@
+package sqljob
+
+import (
+	"context"
+
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+)
+
+// compileFitting plans a script, with the joins and windows of release 0.4.0 if only those fit the job's state (rule Q115). `fits` is nil
+// if there is no state.
+func compileFitting(ctx context.Context, r plan.Request, fits func(*planv1.Plan) bool) (*plan.Script, error) {
+	script, err := plan.Compile(ctx, r)
+	if err != nil || fits == nil || script.Plan == nil || script.Explain || fits(script.Plan) {
+		return script, err
+	}
+	r.FormerPlan = true
+	if former, err := plan.Compile(ctx, r); err == nil && fits(former.Plan) {
+		return former, nil
+	}
+	return script, nil
+}
+
+// fitting returns the test of compileFitting for a stored script, which may be nil. No plan of release 0.4.0 has builds.
+func (s *stored) fitting() func(*planv1.Plan) bool {
+	if s == nil || s.buildGate() != nil {
+		return nil
+	}
+	return func(p *planv1.Plan) bool { return continues(p, s.plan) }
+}
+
+// closestPlans returns the plan with which each view of a script would amend `base`. That is the plan of release 0.4.0 if it changes less.
+func closestPlans(ctx context.Context, r plan.Request, base *stored, views []*stored) map[*stored]*planv1.Plan {
+	closest := map[*stored]*planv1.Plan{}
+	r.FormerPlan = true
+	for i, statement := range bind.Results(r.Text) {
+		one := views[i]
+		closest[one] = one.plan
+		if !base.hasFormerEdition() {
+			continue
+		}
+		r.Only = statement.Number
+		if former, err := plan.Compile(ctx, r); err == nil && changesLess(base.plan, former.Plan, one.plan) {
+			closest[one] = former.Plan
+		}
+	}
+	return closest
+}
+
+// changesLess reports whether a view's plan can amend `base`, while another one cannot, or has more effects.
+func changesLess(base, view, other *planv1.Plan) bool {
+	amender := plan.Amender{Same: sameState}
+	withView, err := amender.Amend(base, view)
+	if err != nil {
+		return false
+	}
+	withOther, err := amender.Amend(base, other)
+	return err != nil || len(withView.Effects) < len(withOther.Effects)
+}
