@@ -17,7 +17,11 @@ func TestRecipes_OverATopicEqualPostgreSQL(t *testing.T) {
 		FROM (SELECT *, lag(m) OVER (ORDER BY m) previous FROM c) x, generate_series(coalesce(previous + '1 min', m), m, '1 min') g`
 	const firstOfWindow = "SELECT DISTINCT ON (k, date_bin('5 min', at, 'epoch')) k, v, at FROM a ORDER BY k, date_bin('5 min', at, 'epoch'), at"
 	const firstAfterPause = "SELECT k, v, at FROM (SELECT *, count(*) OVER (PARTITION BY k ORDER BY at RANGE '2 min' PRECEDING) FROM a) x WHERE count = 1"
-	var all []*comparison
+	const cumulating = `SELECT 0 k, count(*) v, step_end at
+		FROM tumble(a, at, '1 hour'), generate_series(window_start + '10 min', window_end, '10 min') step_end
+		WHERE at < step_end GROUP BY window_start, step_end`
+	const hours = "(SELECT *, date_trunc('hour', at) window_start, date_trunc('hour', at) + '1 hour' window_end FROM a) a"
+	all := []*comparison{d.compare(0, timedTopics+asView(cumulating), strings.Replace(cumulating, "tumble(a, at, '1 hour')", hours, 1))}
 	for i, query := range []string{
 		gaps, firstOfWindow, firstAfterPause,
 		counts + "SELECT g, coalesce(n, 0) FROM generate_series((SELECT min(m) FROM c), (SELECT max(m) FROM c), '1 min') g LEFT JOIN c ON m = g",
@@ -35,7 +39,7 @@ func TestRecipes_OverATopicEqualPostgreSQL(t *testing.T) {
 			}
 		}
 	}
-	for _, query := range []string{gaps, firstOfWindow, firstAfterPause} {
+	for _, query := range []string{gaps, firstOfWindow, firstAfterPause, cumulating} {
 		if explained := plan.Explain(d.planOverTopics("INSERT INTO appended " + query)); strings.Contains(explained, "unbounded") {
 			t.Errorf("%s has unbounded state:\n%s", query, explained)
 		}

@@ -61,6 +61,8 @@ func formatCall(e *planv1.Expr, args []string) string {
 	switch {
 	case e.GetCall().Function == answerNumber:
 		return args[0]
+	case e.GetCall().Function == perRowNumber || e.GetCall().Function == perRowAnyNumber:
+		return name + "(" + strings.Join(args[1:], ", ") + ")"
 	case name == "cast":
 		return args[0] + "::" + value.TypeName(e.Type)
 	case name == "collate":

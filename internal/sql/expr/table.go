@@ -114,6 +114,8 @@ var table = []struct {
 		{delegatedGroupNumber, "in database", "", total | lenient | nullable, notPlanned},
 		{answerNumber, "answer", "bytea: any", nullable, ofOne(unpackAnswer)},
 		{packedGroupNumber, "group", "bytea: bytea", lists | keepsNulls, nil},
+		{perRowNumber, "per_row", "", hidden | lenient | nullable, perRow(onlyValue)},
+		{perRowAnyNumber, "per_row_any", "", hidden | lenient | nullable, perRow(anyValue)},
 		{63, "spelling", "any: bytea", total, ofOne(spellingOf)},
 		{90, "local_clock", "timestamptz: timestamp", risesFirst, inZone((*value.Zone).Reached)},
 		{91, "first_instant", "timestamp: timestamptz", risesFirst, inZone((*value.Zone).FirstInstant)},

@@ -17,7 +17,7 @@ type pass struct {
 
 // passes lists the rewrites in order. For each of them, testdata/passes.txt shows a whole tree before and after.
 var passes = []pass{
-	// Subqueries become joins (rules Q14 to Q16).
+	// Subqueries become joins (rules Q14 to Q16), or calls (rule Q120).
 	//	a WHERE EXISTS (b WHERE b.k = a.k)  →  a JOIN (SELECT DISTINCT k FROM b) USING (k)
 	{"unnest", (*rewriter).unnest},
 	// Expressions that may fail move up, to where they see the fewest rows.
@@ -94,6 +94,7 @@ type rewriter struct {
 func newRewriter(script *bind.Script) *rewriter {
 	r := &rewriter{script: script, shared: map[*logical.Node]*logical.Node{}}
 	r.subqueryRemover = &unnester{rewriter: r, subqueries: &script.Subqueries, bodies: map[*logical.Subquery]*logical.Node{}}
+	r.subqueryRemover.calls = map[*logical.Subquery][]*planv1.Expr{}
 	r.now = sync.OnceValue(func() *planv1.Expr {
 		if script.Obstacles.Incomplete() {
 			return nil

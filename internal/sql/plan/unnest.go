@@ -24,6 +24,9 @@ type unnester struct {
 	// bodies has the query of each subquery, without further subqueries.
 	bodies map[*logical.Subquery]*logical.Node
 	work   int
+	// calls has the result of planPerRow for each subquery. insidePerRow is set if the unnester plans the inside of such a subquery.
+	calls        map[*logical.Subquery][]*planv1.Expr
+	insidePerRow bool
 }
 
 // unnest removes all subqueries from a query.
@@ -64,6 +67,7 @@ func withoutColumns(n *logical.Node) *logical.Node {
 
 // expand removes the subqueries of a node whose inputs have none.
 func (u *unnester) expand(n *logical.Node) *logical.Node {
+	n = u.perRow(n)
 	if !hasSubqueries(n) {
 		return n
 	}

@@ -7,6 +7,8 @@ type Meter struct {
 	// More is called whenever Used exceeds Granted. It raises Granted, or returns the error that ends the computation.
 	Granted int
 	More    func() error
+	// Rows counts the rows that the running per-row subquery has made, including those of the subqueries inside it.
+	Rows int
 }
 
 // Use counts more bytes, if possible before they are allocated.
