@@ -29,7 +29,8 @@ func loadRuns(n *node, name []byte) (r *runs, err error) {
 	if r.state, err = n.chain.host.Values(n.index, numbersState); err != nil {
 		return nil, err
 	}
-	if r.bounds, err = r.header(); len(r.bounds) > 0 {
+	r.bounds, err = r.header()
+	if len(r.bounds) > 0 {
 		r.last = r.bounds[len(r.bounds)-1]
 	}
 	return r, err

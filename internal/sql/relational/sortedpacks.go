@@ -124,7 +124,8 @@ func (s *sortedPacks) pageName(field []byte) []byte {
 }
 
 func (s *sortedPacks) pageOf(field []byte) (page namedPack, err error) {
-	if page.name = s.pageName(field); page.name != nil {
+	page.name = s.pageName(field)
+	if page.name != nil {
 		page.pack, err = s.pages.Get(pagesKey, page.name)
 	}
 	return page, err
@@ -135,7 +136,8 @@ func (s *sortedPacks) locate(field []byte) (page, found namedPack, err error) {
 	if err = s.prepare(); err == nil {
 		page, err = s.pageOf(field)
 	}
-	if found.name = page.pack.floor(field); found.name != nil {
+	found.name = page.pack.floor(field)
+	if found.name != nil {
 		found.pack, err = s.packs.Get(sortedPacksKey, found.name)
 	}
 	return page, found, err
