@@ -291,6 +291,13 @@ def languages() -> str:
     return "\n\n".join([origin("languages"), markdown(["", "host killed: median (longest)", "idle", "restored"], rows)])
 
 
+def sql_asof() -> str:
+    """An as-of join beside Flink's temporal join."""
+    m = benchmarks("sql-asof")["join"]
+    row = [*(number(m[system] / 1000) for system in ("holdfast", "hashmap")), number(m["ratio"])]
+    return "\n\n".join([origin("sql-asof"), markdown(["Holdfast", "Flink, heap", "ratio"], [row])])
+
+
 def sql_nexmark() -> str:
     """Nexmark's queries beside Flink SQL."""
     measured = queries("sql-nexmark")
@@ -419,6 +426,7 @@ def main() -> None:
             "sql-serve": sql_serve(),
             "sql-modes": sql_modes(),
             "sql-nexmark": sql_nexmark(),
+            "sql-asof": sql_asof(),
             "tpch": tpch(),
             "connectors": connectors(),
             "large state": large_state(),
