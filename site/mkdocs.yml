@@ -1,6 +1,6 @@
 # Paths are those of the repository, except for reference/ and api/, which are generated.
 site_name: Holdfast
-site_description: Stateful stream processing for Go, Python, Java and TypeScript
+site_description: Incremental view maintenance for PostgreSQL, and stateful stream processing for Go, Python, Java and TypeScript
 copyright: Apache-2.0
 docs_dir: pages
 site_dir: html
@@ -29,9 +29,10 @@ markdown_extensions:
 nav:
   - Start:
       - README.md
-      - docs/tutorial.md
-      - docs/views.md
       - docs/sql.md
+      - docs/views.md
+      - docs/how-it-works.md
+      - docs/tutorial.md
       - docs/local-cluster.md
       - docs/choosing.md
       - docs/concepts.md
@@ -90,6 +91,7 @@ nav:
           - docs/upgrades.md
   - Reference:
       - docs/reference/README.md
+      - docs/reference/glossary.md
       - docs/troubleshooting.md
       - Jobs:
           - docs/reference/jobs.md
@@ -107,6 +109,7 @@ nav:
           - docs/reference/sql-modes.md
           - docs/reference/sql-records.md
           - docs/reference/sql-operation.md
+          - docs/reference/sql-in-programs.md
           - docs/reference/sql-functions.md
           - docs/reference/sql-delegation.md
           - docs/reference/sql-deployment.md
