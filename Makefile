@@ -83,7 +83,7 @@ build/release-%/bin/compat-program: $(wildcard compat/programs/go/*.go)
 	cd build/release-$* && $(BUILD) -o bin/ ./cmd/holdfast ./cmd/holdfastd
 	cd build/release-$* && $(BUILD) -o bin/compat-program ./compat/programs/go
 
-# holdfastd of the release after this one, as planted/next-release.patch imagines it.
+# holdfastd of the release after this one, as integration/planted/next-release.patch imagines it.
 .PHONY: build-next
 build-next:
 	rm -rf build/next
@@ -225,7 +225,7 @@ fuzz: ## every fuzzer for FUZZ_TIME each, one after the other (their seeds run i
 	nice scripts/fuzz.sh $(FUZZ_TIME)
 
 .PHONY: planted
-planted: ## plants every bug of planted/README.md: its test must fail
+planted: ## plants every bug of integration/planted/README.md: its test must fail
 	scripts/planted.sh all
 
 .PHONY: model

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
-# overlay.sh DIR PATCH... - the project with patches of planted/ applied, without touching the checkout.
+# overlay.sh DIR PATCH... - the project with patches of integration/planted/ applied, without touching the checkout.
 #
 # Patches copies of the files in DIR and writes DIR/overlay.json, which the go command takes in their place:
-# `go build -overlay=DIR/overlay.json`. Prints that path. PATCH is a name in planted/, without its ending.
+# `go build -overlay=DIR/overlay.json`. Prints that path. PATCH is a name in integration/planted/, without its ending.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 [ $# -ge 2 ] || { sed -n '2,5s/^# \{0,1\}//p' "$0" >&2; exit 2; }
@@ -15,9 +15,9 @@ for name in "$@"; do
   while read -r file; do
     [ -e "$dir/$file" ] || [ ! -e "$file" ] || install -D -m 644 "$file" "$dir/$file"
     mkdir -p "$dir/$(dirname "$file")"
-  done < <(sed -n 's|^+++ b/||p' "planted/$name.patch")
-  patch --quiet --strip=1 --no-backup-if-mismatch --directory="$dir" --input="$PWD/planted/$name.patch" >&2 ||
-    { echo "overlay.sh: planted/$name.patch does not apply: change it with the code that it changes" >&2; exit 1; }
+  done < <(sed -n 's|^+++ b/||p' "integration/planted/$name.patch")
+  patch --quiet --strip=1 --no-backup-if-mismatch --directory="$dir" --input="$PWD/integration/planted/$name.patch" >&2 ||
+    { echo "overlay.sh: integration/planted/$name.patch does not apply: change it with the code that it changes" >&2; exit 1; }
 done
 {
   printf '{"Replace": {'

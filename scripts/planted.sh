@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Plants the bugs of planted/README.md one by one: the test of each must fail, with its message. First the same
+# Plants the bugs of integration/planted/README.md one by one: the test of each must fail, with its message. First the same
 # tests without a bug: they must pass. `check` only looks whether each patch applies, `list` names the bugs.
 # usage: planted.sh check|list|all|fast|BUG...
 set -euo pipefail
@@ -7,11 +7,11 @@ cd "$(dirname "${BASH_SOURCE[0]}")/.."
 [ $# -ge 1 ] || { sed -n '2,4s/^# //p' "$0" >&2; exit 2; }
 
 rows() { # bug<TAB>package<TAB>test<TAB>message<TAB>speed
-  awk -F ' *\\| *' '/^\| `[a-z_]+` \| `\.\// { gsub(/`/, ""); printf "%s\t%s\t%s\t%s\t%s\n", $2, $3, $4, $5, $6 }' planted/README.md
+  awk -F ' *\\| *' '/^\| `[a-z_]+` \| `\.\// { gsub(/`/, ""); printf "%s\t%s\t%s\t%s\t%s\n", $2, $3, $4, $5, $6 }' integration/planted/README.md
 }
 # What is planted is in the table, and what is in the table is planted.
-diff <(rows | cut -f1 | sort) <(cd planted && ls ./*.patch | sed 's|^\./||; s|\.patch$||' | grep -vx next-release | sort) ||
-  { echo 'planted.sh: the table of planted/README.md (<) and the patches beside it (>) differ' >&2; exit 1; }
+diff <(rows | cut -f1 | sort) <(cd integration/planted && ls ./*.patch | sed 's|^\./||; s|\.patch$||' | grep -vx next-release | sort) ||
+  { echo 'planted.sh: the table of integration/planted/README.md (<) and the patches beside it (>) differ' >&2; exit 1; }
 
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
@@ -21,7 +21,7 @@ case $1 in
 list) rows | cut -f1; exit ;;
 check)
   bad=0
-  for patch in planted/*.patch; do
+  for patch in integration/planted/*.patch; do
     name=$(basename "$patch" .patch)
     scripts/overlay.sh "$tmp/$name" "$name" >/dev/null || bad=1
   done

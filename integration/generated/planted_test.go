@@ -7,7 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/integration/generated/job"
 )
 
-// These tests are for the planted bugs of planted/README.md. Each runs the generated cases that have some traits, in one language,
+// These tests are for the planted bugs of integration/planted/README.md. Each runs the generated cases that have some traits, in one language,
 // so that it ends soon whether or not there is a bug.
 
 func TestFocus_FailedWindows(t *testing.T)       { focus(t, "python", false, 40, "window", "failures") }

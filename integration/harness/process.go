@@ -249,7 +249,7 @@ func (b *processes) take(n Node) *Process {
 }
 
 // NextBuild is the program that stands for the release after this one: see
-// planted/README.md.
+// integration/planted/README.md.
 const NextBuild = "holdfastd-next"
 
 // ReleasedBuild is the holdfastd of the first release.
@@ -289,7 +289,7 @@ const Interpreter = "holdfast-interpreter"
 // never in HOLDFAST_TEST_BIN.
 type program struct {
 	pkg, tags string
-	// patch, of planted/, is in the program beside the bug that is planted.
+	// patch, of integration/planted/, is in the program beside the bug that is planted.
 	patch     string
 	unshipped bool
 }
@@ -356,7 +356,7 @@ func Binary(t testing.TB, name string) string {
 // scripts/planted.sh.
 const envPlanted = "HOLDFAST_TEST_PLANTED"
 
-// overlay applies a patch of planted/, and the bug that is planted, to copies in dir.
+// overlay applies a patch of integration/planted/, and the bug that is planted, to copies in dir.
 func overlay(t testing.TB, dir, patch string) string {
 	t.Helper()
 	args := []string{dir, patch}

@@ -16,7 +16,7 @@ import (
 
 // The cluster versions of this build and of harness.NextBuild, and the field by
 // which the latter tells how many leaderships its new command has recorded
-// (planted/next-release.patch).
+// (integration/planted/next-release.patch).
 const (
 	thisVersion, nextVersion  = coordinator.MaxVersion, coordinator.MaxVersion + 1
 	leadershipsRecorded       = 1000

@@ -9,7 +9,7 @@ client=$root/clients/$2
 case $1-$2 in
   build-python)
     make -s -C "$root" venv-python
-    if [ -n "${HOLDFAST_TEST_PLANTED:-}" ]; then # a copy of the client gets the bug of planted/README.md
+    if [ -n "${HOLDFAST_TEST_PLANTED:-}" ]; then # a copy of the client gets the bug of integration/planted/README.md
       rm -rf "$out"
       mkdir -p "$out/clients/python"
       cp -r "$client/holdfast" "$out/clients/python"
