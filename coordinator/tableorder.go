@@ -18,7 +18,7 @@ type TableOrder struct {
 	Kept bool
 }
 
-// TableOrders returns the pairs of all joins with the newest row. The result refers to the specification.
+// TableOrders returns a TableOrder for each such pair of sources in a job. Its operators point into s, and are not copies.
 func TableOrders(s *holdfastv1.JobSpec) (all []TableOrder) {
 	for _, join := range s.GetOperators() {
 		if join.Definition.GetKind() != holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN {

@@ -55,7 +55,7 @@ groups:
         for: 1m
         annotations:
           summary: The query of job {{ $labels.job_name }} fails on its input, so its results are old. `holdfast describe {{ $labels.job_name }}` has the error.
-      # Allow for the first reading of the largest table.
+      # Allow for the initial snapshot of the largest table.
       - alert: HoldfastResultsHeld
         expr: max by (job_name) (holdfast_stateserver_output_held{cause="input"}) > 0
         for: 15m
@@ -65,7 +65,7 @@ groups:
         expr: max by (job_name, view) (holdfast_stateserver_view_state{state=~"failed|altered"}) > 0
         for: 1m
         annotations:
-          summary: View {{ $labels.view }} no longer follows its query. `holdfast describe {{ $labels.job_name }}` has the cause.
+          summary: View {{ $labels.view }} is no longer maintained. `holdfast describe {{ $labels.job_name }}` has the cause.
       - alert: HoldfastViewStopped
         expr: max by (job_name, view) (holdfast_stateserver_view_state{state="stopped"}) > 0
         for: 2m
@@ -101,7 +101,7 @@ groups:
         expr: max by (job_name, operator) (holdfast_stateserver_source_slot_retained_bytes) > 5 * 2^30
         for: 5m
         annotations:
-          summary: The database keeps {{ $value | humanize1024 }}B of log for {{ $labels.operator }} of job {{ $labels.job_name }}. Let the job run, or purge it.
+          summary: The database retains {{ $value | humanize1024 }}B of WAL for {{ $labels.operator }} of job {{ $labels.job_name }}. Let the job run, or purge it.
       - alert: HoldfastSlotNearlyLost
         expr: >-
           max by (job_name, operator) (holdfast_stateserver_source_slot_retained_bytes

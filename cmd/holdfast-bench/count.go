@@ -213,7 +213,7 @@ func (p *program) printTopics(r *bench.TopicReport) error {
 	after := []string{"", fmt.Sprintf(
 		"%d records of %d bytes, the second half measured; %d partitions, compression %s, %d nodes; median of %d rounds (least to most)",
 		r.Records, r.RecordBytes, r.Partitions, r.Codec, r.Nodes, len(r.Rows[0].Turns)),
-		"records a core-second are by the processor time of operator and nodes; every count was compared with what was written"}
+		"records a core-second are by the CPU time of operator and nodes; every count was compared with what was written"}
 	if idle := r.IdleNodes(); idle > 0 {
 		after = append(after, fmt.Sprintf("without a job the nodes take %.3f of a core, which counts, too", idle))
 	}

@@ -74,6 +74,6 @@ func (p *program) printIntake(r *bench.IntakeReport) error {
 		t.Add(x.Codec, x.Reader, millions(x.PerCoreSecond), millions(x.PerSecond), spread(x.Ratio)+" x")
 	}
 	return p.printBench(r.Machine, r, t, "", fmt.Sprintf(
-		"%d records of %d bytes in batches of %d bytes, %d partitions; median of %d rounds (least to most), the processor time of the reading process",
+		"%d records of %d bytes in batches of %d bytes, %d partitions; median of %d rounds (least to most), the CPU time of the reading process",
 		r.Records, r.RecordBytes, r.BatchBytes, r.Partitions, r.Rows[0].Ratio.Rounds))
 }

@@ -73,7 +73,7 @@ HOLDFAST_REDIS_SERVER. In the end every key is read and compared.`,
 			after := []string{"", fmt.Sprintf("%d keys, %d slots, batches of %d, a cache of %s; median of %d rounds (least to most)",
 				r.Keys, r.Slots, r.Batch, bytesize.Format(uint64(r.CacheBytes)), f.Rounds)}
 			if r.RocksDBToPebble != nil {
-				after = append(after, fmt.Sprintf("rocksdb over the stream to Pebble embedded: %s of its rate, %s by processor time", spread(*r.RocksDBToPebble), spread(*r.RocksDBToPebbleCPU)))
+				after = append(after, fmt.Sprintf("rocksdb over the stream to Pebble embedded: %s of its rate, %s by CPU time", spread(*r.RocksDBToPebble), spread(*r.RocksDBToPebbleCPU)))
 			}
 			if r.FilesystemToRedis != nil {
 				after = append(after, fmt.Sprintf("filesystem over the stream to Redis with a GET and a SET for each key: %s of its rate; to Redis with one command for a batch: %s", spread(*r.FilesystemToRedis), spread(*r.FilesystemToRedisMany)))

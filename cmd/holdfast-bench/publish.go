@@ -67,7 +67,7 @@ func (p *program) printPublish(r *bench.PublishReport) error {
 		t.Add(x.Guarantee, thousands(x.PerSecond), thousands(x.PerCoreSecond), spread(x.OperatorCPU), spread(x.NodeCPU))
 	}
 	after := []string{"",
-		fmt.Sprintf("%d records of %d bytes a turn, %d partitions, checkpoints each %.0f ms; median of %d rounds (least to most), the broker's processor time apart",
+		fmt.Sprintf("%d records of %d bytes a turn, %d partitions, checkpoints each %.0f ms; median of %d rounds (least to most), the broker's CPU time apart",
 			r.Records, r.RecordBytes, r.Partitions, r.IntervalMs, r.Ratio.Rounds),
 		fmt.Sprintf("exactly-once to none: %s of its records a second, %s of those a core-second", spread(r.Ratio), spread(r.CoreRatio)),
 	}

@@ -153,9 +153,9 @@ func definitionChange(was, now *holdfastv1.OperatorDefinition) string {
 	case !proto.Equal(was.Windows, now.Windows):
 		return fmt.Sprintf("had %s and now has %s", describeWindows(was.Windows), describeWindows(now.Windows))
 	case was.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !was.LeftOuter && now.LeftOuter:
-		return "was an inner join, which does not remember the values without a partner, and is now a left join"
+		return "was an inner join, which does not remember the values without a match, and is now a left join"
 	case was.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !was.RightOuter && now.RightOuter:
-		return "was a left join, which does not remember the right values without a partner, and is now a full outer join"
+		return "was a left join, which does not remember the right values without a match, and is now a full outer join"
 	}
 	return aggregateChange(was.Aggregates, now.Aggregates)
 }

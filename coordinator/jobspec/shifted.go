@@ -63,7 +63,7 @@ func ShiftedResults(s *holdfastv1.JobSpec) (warnings []string) {
 		if w := d.GetWindows(); w == nil {
 			joinBefore[o.Uid] = join
 		} else if w.Count == 0 && !w.ProcessingTime {
-			warnings = append(warnings, fmt.Sprintf("the windows of %q count a value that has no partner in the join %q at the end of its interval, %s after "+
+			warnings = append(warnings, fmt.Sprintf("the windows of %q count a value that has no match in the join %q at the end of its interval, %s after "+
 				"its own time, and a pair at the later of its two times. To group by the left value's own time, put its period into the key of the "+
 				"windows, and add up the rows of each period", o.Uid, join.Uid, time.Duration(UnmatchedDelayMs(join.Definition))*time.Millisecond))
 		}

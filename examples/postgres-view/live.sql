@@ -1,6 +1,6 @@
 -- The sandbox runs this file beside the job.
 
--- Waits until the job has passed a position of the log, for at most ten minutes.
+-- Waits until the job has passed an LSN, for at most ten minutes.
 CREATE PROCEDURE await_job(written pg_lsn) LANGUAGE plpgsql AS $$
 BEGIN
   FOR i IN 1..3000 LOOP

@@ -170,7 +170,7 @@ func (r *report) print(out io.Writer) {
 	fmt.Fprint(w, "\nratio\trow\tper core-second (least to most)\tper second\tmemory\n")
 	for _, c := range r.Ratios {
 		if c.Row == idle {
-			fmt.Fprintf(w, "%s against %s\t%s\tprocessor time: %s\t\t%.2f\n", c.System, c.Peer, c.Row, c.Cores, c.Memory.Median)
+			fmt.Fprintf(w, "%s against %s\t%s\tCPU time: %s\t\t%.2f\n", c.System, c.Peer, c.Row, c.Cores, c.Memory.Median)
 		} else {
 			fmt.Fprintf(w, "%s against %s\t%s\t%s\t%.2f\t%.2f\n", c.System, c.Peer, c.Row, c.PerCoreSecond, c.PerSecond.Median, c.Memory.Median)
 		}

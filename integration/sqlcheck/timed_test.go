@@ -106,7 +106,7 @@ func TestTimed_AppendedRowsAreFinal(t *testing.T) {
 		for i := range uint64(2 * timedPerSeed) {
 			query := g.Query(false)
 			script := timedTopics + "INSERT INTO appended " + query
-			if _, err := d.compile(script); err != nil && strings.Contains(err.Error(), "can only append") {
+			if _, err := d.compile(script); err != nil && strings.Contains(err.Error(), "so is append-only") {
 				refused++
 			} else if c := d.compare(seed*timedPerSeed+i, script, sqlcheck.WithoutWindowCalls(query)); c.job != nil {
 				c.report(fmt.Sprint("-sql.seed=", seed), c.checkAppended(g, steps))

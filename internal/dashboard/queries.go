@@ -46,7 +46,7 @@ var overview = []view{
 		`max by (job_name, operator) (rate(holdfast_stateserver_subtask_time_seconds_total{job="$job",job_name=~"$job_name",state="backpressured"}`+window+"))", "job_name", "operator"),
 	graph("Output to publish", "Completed exactly-once output that is not in Kafka yet.", "bytes",
 		"max by (job_name) (holdfast_coordinator_sink_unit_bytes"+ofJobs+")", "job_name"),
-	graph("Cores", "Processor time of each node.", "short", "sum by (instance) (rate(process_cpu_seconds_total"+ofNodes+window+"))", "instance"),
+	graph("Cores", "CPU time of each node.", "short", "sum by (instance) (rate(process_cpu_seconds_total"+ofNodes+window+"))", "instance"),
 	graph("Memory", "Resident memory of each node.", "bytes", "sum by (instance) (process_resident_memory_bytes"+ofNodes+")", "instance"),
 	graph("Writes to the log", "One in a hundred writes to the disk of a node takes longer.", "s",
 		"histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_raft_log_write_seconds_bucket"+ofNodes+window+")))", "instance"),

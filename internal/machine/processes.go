@@ -33,7 +33,7 @@ func ProcessorTime(pids ...int) (sum time.Duration, err error) {
 	for i, pid := range Family(pids...) {
 		taken, err := processorTimeOf(pid)
 		if err != nil && i < len(pids) {
-			return 0, fmt.Errorf("read the processor time of process %d: %w", pid, err)
+			return 0, fmt.Errorf("read the CPU time of process %d: %w", pid, err)
 		}
 		sum += taken
 	}

@@ -173,7 +173,7 @@ func checkpointConfigurationPage(j *job, p *page, _ *holdfastv1.ListCheckpointsR
 	if c.GetIntervalMs() == 0 {
 		return
 	}
-	storage := "in the log"
+	storage := "in the Raft log"
 	if c.GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM || c.GetStorage() == 0 && c.GetDirectory() != "" {
 		storage = "in the directory"
 	}

@@ -27,7 +27,7 @@ type keeper struct {
 	// `marks` was read before `wanted`, at listedAt.
 	marks    string
 	listedAt time.Time
-	// `states` is indexed like `wanted`. `told` is what the database has of them.
+	// states[i] is the state of the view wanted[i]. `told` holds the states that were last written to the database.
 	states []viewState
 	told   []pgdeclare.Status
 	// `setbacks` has the views that have lately needed another build, by their ids.

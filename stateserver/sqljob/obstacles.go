@@ -19,7 +19,7 @@ import (
 func obstacleOf(d *holdfastv1.JobDescription) error {
 	switch s := d.GetSummary(); {
 	case coordinator.Ended(s.GetStatus()) || s.GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED:
-		return fmt.Errorf("it is %s, so its views do not follow the database", strings.TrimPrefix(s.GetStatus().String(), "JOB_STATUS_"))
+		return fmt.Errorf("it is %s, so its views are not being maintained", strings.TrimPrefix(s.GetStatus().String(), "JOB_STATUS_"))
 	case s.GetSkipped()+s.GetDeadLettered() > 0:
 		return fmt.Errorf("it has skipped rows (%d so far), which the database's answer does not leave out", s.GetSkipped()+s.GetDeadLettered())
 	}

@@ -172,7 +172,8 @@ func (v *supervisor) delayFollowers() {
 	}
 }
 
-// viewStatuses returns the status of each view by its id. `whole` is that of the job, which independent views need not share.
+// viewStatuses returns the status of each view, keyed by the view's id. `whole` is the job's overall status. A view inherits that
+// status unless the view is independent or the job is current.
 func (v *supervisor) viewStatuses(whole *holdfastv1.ResultStatus) map[string]*holdfastv1.ViewStatus {
 	all, views := map[string]*holdfastv1.ViewStatus{}, v.wanted
 	if len(v.states) == 0 && !whole.Standby {

@@ -44,6 +44,6 @@ func (t *heldTime) noticeEarlyTimers(split uint32, newest int64) {
 		return
 	}
 	t.x.notify(t.early.source, "timers-before-records", fmt.Sprintf("a record of %s came in order after a silence in which the watermark had moved to %s. "+
-		"Timers of event time up to then have fired without it, and what they have emitted is not withdrawn. "+
+		"Timers of event time up to then have fired without it, and what they have emitted is not retracted. "+
 		"To let only records fire timers, put final() before the function, or use strict time (pipeline.strict-time)", shownTime(newest), shownTime(t.told.Time)))
 }

@@ -4,9 +4,9 @@ import "github.com/prometheus/client_golang/prometheus"
 
 var (
 	retainedDesc = prometheus.NewDesc("holdfast_stateserver_source_slot_retained_bytes",
-		"Write-ahead log that a database keeps for the replication slot of a source, also while the job does not run. Only the leader has it.", []string{"job_name", "operator"}, nil)
+		"WAL that a database retains for the replication slot of a source, also while the job does not run. Only the leader has it.", []string{"job_name", "operator"}, nil)
 	safeDesc = prometheus.NewDesc("holdfast_stateserver_source_slot_safe_bytes",
-		"Write-ahead log that a database can still write before it gives up the replication slot of a source. Absent without a limit. Only the leader has it.", []string{"job_name", "operator"}, nil)
+		"WAL that a database can still write before it gives up the replication slot of a source. Absent without a limit. Only the leader has it.", []string{"job_name", "operator"}, nil)
 )
 
 // Describe implements prometheus.Collector.

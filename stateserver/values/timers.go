@@ -26,7 +26,7 @@ func (t *Timer) At() string { return cmp.Or(t.Time, Time(t.TimeMs).String()) }
 var purposes = map[holdfastv1.OperatorKind]string{
 	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW:           ", to close a window",
 	holdfastv1.OperatorKind_OPERATOR_KIND_WINDOW_JOIN:      ", to close a window",
-	holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:    ", to stop waiting for partners",
+	holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:    ", to stop waiting for matches",
 	holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF: ", to join waiting values and drop old rows",
 }
 
@@ -45,7 +45,7 @@ func (d *Decoder) timerAwaits(name string) string {
 	case state == slot.TimerStates[slot.DataTime] && strings.HasPrefix(name, "input:"):
 		return "data time, at which a provisional input is final"
 	case state == slot.TimerStates[slot.DataTime] && strings.HasPrefix(name, "drop:"):
-		return "the end of the batch, to remove a withdrawn input"
+		return "the end of the batch, to remove a retracted input"
 	case state == slot.TimerStates[slot.DataTime] && strings.HasPrefix(name, "held:"):
 		return "a restore, to find a pack of values"
 	case defined.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN:

@@ -562,7 +562,7 @@ class KeyedStream(DataStream):
         it calls, as in `lambda a, b: Joined(a, b)`."""
         if how == "full":
             raise JobProgramError(
-                "a table join cannot be a full outer join, because a row can get a partner at any later time: "
+                "a table join cannot be a full outer join, because a matching row can arrive at any later time: "
                 'use how="left", a window join or an interval join'
             )
         selector = table._inputs[0].selector if isinstance(table, KeyedStream) else None

@@ -654,7 +654,7 @@ export class KeyedStream<K, T> extends Flow<K, T> {
   ): Stream<{ key: K | null; left: T | undefined; right: R | undefined }> {
     if ("table" in how) {
       throw new TypeError(
-        "a table join cannot be a full outer join, because a row can get a partner at any later time: " +
+        "a table join cannot be a full outer join, because a matching row can arrive at any later time: " +
           "use leftJoin, or the option window or between",
       )
     }

@@ -80,7 +80,8 @@ func (r *rig) generateEvents(g *sqlcheck.Timed) {
 		UPDATE b SET at = at + id %% 31 * interval '1 hour' WHERE id %% 5 = 0`, topicRounds))
 }
 
-// roundOf selects the records of a round. Records that the queries ignore follow each event, and the last partition is a round behind.
+// roundOf returns a query for the records to produce in one round: their partition, time and value. Each event is followed by 300
+// filler records, which the tested queries ignore. The events of the last partition are produced one round late.
 func roundOf(table string, round int) string {
 	return fmt.Sprintf(`SELECT id %% 3, written, CASE WHEN i = 0 THEN to_json(e) ELSE json_build_object('id', 0, 'at', written) END
 		FROM %s e JOIN writing USING (id), generate_series(0, 300) i WHERE round + id %% 3 / 2 = %d ORDER BY id, i`, table, round)
@@ -96,7 +97,7 @@ func (r *rig) submitGenerated(job, declared string, queries []string) (views, ap
 		views = append(views, equal("SELECT k, v, at FROM "+name, answer))
 		r.db.Query(r.t, "CREATE TABLE "+name+"_final (k int, v bigint, at timestamptz)")
 		insert := fmt.Sprintf("INSERT INTO %s_final %s;", name, query)
-		if _, said, _ := r.cluster.CommandLine().Run(r.command(job, declared+"EXPLAIN "+insert)...); !strings.Contains(said, "can only append") {
+		if _, said, _ := r.cluster.CommandLine().Run(r.command(job, declared+"EXPLAIN "+insert)...); !strings.Contains(said, "so is append-only") {
 			script += insert
 			appended = append(appended, equal("TABLE "+name+"_final", answer))
 		}

@@ -110,5 +110,5 @@ func TestVerify_SaysWhatItCannotCompare(t *testing.T) {
 		})
 	}
 	r.cluster.CommandLine().Must("cancel", "mixed")
-	r.verify("mixed", 5, "do not follow the database")
+	r.verify("mixed", 5, "are not being maintained")
 }

@@ -75,7 +75,7 @@ CREATE MATERIALIZED VIEW v AS SELECT current_date«→ FROM b» -- read a table 
 /*maintained m*/ «→/*job first*/ »CREATE MATERIALIZED VIEW m AS TABLE b -- --name;
 /*maintained m*/ DROP MATERIALIZED VIEW m« CASCADE→» -- dependent objects;
 /*maintained m*/ /*job first*/ «DROP MATERIALIZED VIEW m; →»CREATE MATERIALIZED VIEW m AS TABLE b -- --rebuild;
-CREATE MATERIALIZED VIEW v AS TABLE b«; REFRESH MATERIALIZED VIEW v→» -- keeps it current;
+CREATE MATERIALIZED VIEW v AS TABLE b«; REFRESH MATERIALIZED VIEW v→» -- maintains it;
 «CREATE MATERIALIZED VIEW v AS TABLE b; →»TABLE b -- of its own;
 CREATE VIEW w AS TABLE b«→; TABLE w» -- add SELECT;
 «COPY b FROM 'b'→INSERT INTO target SELECT id FROM read_csv('b')» -- read_csv;

@@ -93,7 +93,7 @@ func (op *Operator) Withdraw(w Withdrawal) error {
 	w.Withdrawal = true
 	op.Count(countWithdrawn)
 	if tap := t.Tap(op.UID); tap.IsOpen() {
-		tap.Add(probe.Record{Key: op.ShownKey(op.Key), Value: "(the earlier result is withdrawn)", Timestamp: w.Time})
+		tap.Add(probe.Record{Key: op.ShownKey(op.Key), Value: "(the earlier result is retracted)", Timestamp: w.Time})
 	}
 	if t.Scheduler != nil {
 		t.withdrawals.waiting = append(t.withdrawals.waiting, waitingWithdrawal{op.Node, w})

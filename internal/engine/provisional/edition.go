@@ -26,7 +26,7 @@ var current = edition{
 	revisionRemedy:  "If it has passed a keyed function, an asynchronous call or a topic, put final() before that",
 }
 
-const upgradeToWithdraw = "Results are withdrawn once the client and all nodes have release 0.3.0"
+const upgradeToWithdraw = "Results are retracted once the client and all nodes have release 0.3.0"
 
 var release020 = edition{
 	allowedRevision: slot.Plain,

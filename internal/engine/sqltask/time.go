@@ -72,7 +72,7 @@ func (t *task) waiting() string {
 	if t.eventTime != value.MinusInfinity {
 		stands = "stands at " + slot.ShownTime(toMillis(t.eventTime))
 	}
-	return "the last rows wait for newer records in every partition, because their target only appends, and event time " + stands +
+	return "the last rows wait for newer records in every partition, because their target is append-only, and event time " + stands +
 		". A silent partition delays event time by up to pipeline.max-idle-lag. A target with a key gets the rows at once. " +
 		"If the input is complete, use `holdfast stop --drain`"
 }

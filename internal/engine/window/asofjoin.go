@@ -107,7 +107,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		return j.joinAtOnce(timed[L]{at, n, v}, out)
 	}
 	// The row for the value's time may be in the same backlog, so the value waits until the watermark or data time advances.
-	j.results.NoticeBehindWatermark("results are not withdrawn if the table row for their time arrives later")
+	j.results.NoticeBehindWatermark("results are not retracted if the table row for their time arrives later")
 	timer := provisional.Timer{Kind: provisional.JoinTimer, Domain: slot.EventTime, Time: Later(reached, 1)}
 	return errors.Join(j.time.Set(slot.DataTime, at, true), timer.About(at).Set(j.op))
 }

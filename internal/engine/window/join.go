@@ -113,7 +113,7 @@ func AddJoin[K, L, R, OUT any](left *chain.KeyedStream[K, L], right *chain.Keyed
 	n.BuiltIn = &chain.BuiltIn{Definition: d}
 	if d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN || d.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN_AS_OF {
 		if d.GetRightOuter() {
-			left.Base.Graph.Problem(fmt.Errorf("the table join %q cannot be a full outer join, because a row can get a partner at any later time: "+
+			left.Base.Graph.Problem(fmt.Errorf("the table join %q cannot be a full outer join, because a matching row can arrive at any later time: "+
 				"use a left join, a window join or an interval join", uid))
 		}
 		for i := len(left.Base.Parts); i < len(n.Inputs); i++ {

@@ -18,13 +18,14 @@ import (
 
 // Subject is the place of a topic's keys or values in a registry, as a planner sees it before a job starts. It changes nothing there.
 type Subject struct {
-	// `name` and `language` are those of a derived schema.
+	// If a schema has to be derived from columns, `name` is its record's name and `language` its type, such as Avro.
 	name, language string
 	schema         registry.Schema
 	shape          *rows.Shape
 }
 
-// FindSubject looks up the schema of a topic's keys or values. The properties are those of a source or a sink.
+// FindSubject asks the Schema Registry for the schema of a topic's values, or of its keys if ofKeys is set. `properties` configure
+// the source or sink that uses the topic.
 func FindSubject(ctx context.Context, env registry.Env, properties map[string]string, topic string, ofKeys bool) (_ *Subject, err error) {
 	var s Sink
 	var changes SourceSettings

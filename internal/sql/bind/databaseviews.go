@@ -12,8 +12,9 @@ import (
 // TableFinder returns a table or a view of a database, or nil. The schema may be empty.
 type TableFinder func(schema, name string) (*catalog.Table, error)
 
-// redirectDatabaseView replaces a view of the database with a temporary copy, if it reads a materialized view of the script. Like the
-// plan, the copy reads that view's query, because the view's table lags behind.
+// redirectDatabaseView handles an ordinary view of the database that reads one of the script's materialized views. The table of that
+// materialized view lags behind, so the reference is redirected to a temporary copy of the ordinary view. The copy inlines the
+// materialized view's query, as the plan does.
 func (t *translation) redirectDatabaseView(d *definition, v *ast.RangeVar) {
 	if t.find == nil || len(t.materialized) == 0 {
 		return

@@ -24,7 +24,7 @@ var (
 // scriptOptions are options that no connector gets.
 var scriptOptions = []string{"topic", "path", "key", "changelog", keyFieldsOption, decimalsOption, eventTimeOption, disorderOption}
 
-const noGaps = "the result would differ from the query's answer; a SQL job follows all changes, and reads a table again after a gap"
+const noGaps = "the result would differ from the query's answer; a SQL job captures all changes, and reads a table again after a gap"
 
 // refusedOptions has a hint for each property of a connector that a script may not set.
 var refusedOptions = map[string]string{

@@ -156,7 +156,7 @@ func (b *binder) watchInputs(q *planv1.Query, d *catalog.Description) error {
 func (b *binder) watchable(t *catalog.Table) (_ *planv1.Relation, obstacle string) {
 	switch {
 	case t.Unfollowable != "" || b.home.options["slot.name"] != "":
-		return nil, fmt.Sprintf("the changes of %q cannot be followed", t.Name)
+		return nil, fmt.Sprintf("the changes of %q cannot be captured", t.Name)
 	case len(t.Children) > 0:
 		return nil, fmt.Sprintf("other tables inherit from %q", t.Name)
 	case t.LacksIdentity:

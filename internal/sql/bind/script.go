@@ -211,7 +211,7 @@ func (b *binder) statement(n *ast.Node) error {
 	case *ast.Node_CopyStmt:
 		return refusal.Unsupported(b.offset, "COPY", "read files with read_csv; to write them, INSERT INTO a foreign table of the wrapper filesystem")
 	case *ast.Node_RefreshMatViewStmt:
-		return refusal.Unsupported(b.offset, "REFRESH MATERIALIZED VIEW", "the view's job keeps it current")
+		return refusal.Unsupported(b.offset, "REFRESH MATERIALIZED VIEW", "the view's job maintains it")
 	}
 	return refusal.Unsupported(b.offset, "the statement "+kindOf(n), runInDatabase)
 }

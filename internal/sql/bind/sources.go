@@ -66,18 +66,18 @@ func (b *binder) postgresSource(t *foreignTable, offset int32) (*logical.Endpoin
 	case mode == "latest-offset":
 		return nil, refusal.Unsupported(offset, "the scan.startup.mode latest-offset for PostgreSQL", noGaps)
 	case mode == "snapshot":
-		return nil, refusal.Unsupported(offset, "the scan.startup.mode snapshot for PostgreSQL", "remove the option; a SQL job follows its tables")
+		return nil, refusal.Unsupported(offset, "the scan.startup.mode snapshot for PostgreSQL", "remove the option; a SQL job always captures the changes of its tables")
 	case t.NeedsSetUp:
-		return nil, refusal.At(offset, needsSetUp, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
+		return nil, refusal.At(offset, needsSetUp, "cannot capture the changes of the table %q: %s", t.Name, t.Unfollowable)
 	case t.Unfollowable != "":
-		return nil, refusal.At(offset, notReady, "cannot follow the table %q: %s", t.Name, t.Unfollowable)
+		return nil, refusal.At(offset, notReady, "cannot capture the changes of the table %q: %s", t.Name, t.Unfollowable)
 	case t.LacksIdentity && t.Partitioned && t.option("emit") != "inserts" && t.option("publication.name") == "":
-		return nil, refusal.At(offset, notReady, "the partitioned table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
+		return nil, refusal.At(offset, notReady, "the partitioned table %q has no primary key, so its updates and deletes cannot be captured", t.Name).
 			WithHint("add a primary key that has the columns of the partition key, since a new partition inherits no other replica identity; "+
 				"if the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script", t.QuotedName())
 	case t.LacksIdentity && t.option("emit") != "inserts":
 		name := t.QuotedName()
-		b.noIdentity = refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be followed", t.Name).
+		b.noIdentity = refusal.At(offset, notReady, "the table %q has no primary key, so its updates and deletes cannot be captured", t.Name).
 			WithHint("add a primary key, or run ALTER TABLE %s REPLICA IDENTITY FULL in the database; "+
 				"if the table only gets inserts, add ALTER FOREIGN TABLE %s OPTIONS (emit 'inserts') to the script", name, name)
 		if !t.MayGetIdentity {
@@ -115,7 +115,7 @@ func checkFiles(t *foreignTable, offset int32) error {
 	if format := t.option("format"); !slices.Contains([]string{"csv", "json", "parquet", "avro"}, format) {
 		return refusal.At(offset, badParameter, "the option format of the table %q must be csv, json, parquet or avro, got %.40q", t.Name, format)
 	}
-	return forbid(len(t.Key) > 0 || t.option("key") != "", offset, "a key for files", "files only append; use DISTINCT ON to keep one row of each key")
+	return forbid(len(t.Key) > 0 || t.option("key") != "", offset, "a key for files", "files are append-only; use DISTINCT ON to keep one row of each key")
 }
 
 // topicsOf returns the names by which the connector knows a table.

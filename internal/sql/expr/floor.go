@@ -23,7 +23,7 @@ func CompileFloor(s *value.Session, e *planv1.Expr) (Floor, error) {
 		b, errB := CompileFloor(s, arguments(e)[1])
 		return func(from int64) int64 { return min(a(from), b(from)) }, cmp.Or(errA, errB)
 	case moving == nil:
-		return nil, fmt.Errorf("this release cannot follow time through function %d", e.GetCall().GetFunction())
+		return nil, fmt.Errorf("this release cannot derive a watermark from function number %d of the plan; upgrade this node", e.GetCall().GetFunction())
 	}
 	inner, innerErr := CompileFloor(s, moving)
 	f, err := Compile(s, WithMoving(e, Column(0, moving.Type)))

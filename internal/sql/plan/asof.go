@@ -185,6 +185,6 @@ func (d *described) asOf(a *planv1.AsOf, left, right side) {
 	}
 	d.keeps("the rows of both sides", d.grows)
 	if d.grows {
-		d.warnings = append(d.warnings, `the join keeps the rows of an endless input for ever; declare both times as "event-time"`)
+		d.warnings = append(d.warnings, `the join keeps the rows of an unbounded input for ever; declare both times as "event-time"`)
 	}
 }

@@ -143,7 +143,7 @@ func (p clockPlacer) withValues(n *logical.Node) *logical.Node {
 	}
 	last := len(n.Inputs) - 1
 	if keepsGrowing(n.Inputs[last]) {
-		p.refuse("a value of the clock in each row of an endless input", "aggregate the rows first. "+recordTimeHint)
+		p.refuse("a value of the clock in each row of an unbounded input", "aggregate the rows first. "+recordTimeHint)
 	}
 	row := logical.New(logical.ClockRow{Values: logical.Map(values, overNow)}, p.ticks)
 	n.Inputs[last] = joinNodes(n.Inputs[last], row, [2]bool{}, nil)

@@ -53,7 +53,7 @@ var joinNames = map[[2]bool]string{{false, false}: "JOIN", {true, false}: "LEFT 
 func (d *described) join(j *planv1.Join, left, right side) {
 	rights := primed(right.columns, left.columns)
 	if i := slices.Index(rights, "true"); i >= 0 && j.Left.Outer { // this constant tells real rows from padding
-		rights[i] = "partner"
+		rights[i] = "matched"
 	}
 	columns := slices.Concat(left.columns, rights)
 	keys := operands(j.Left.Keys, left.columns)
@@ -83,7 +83,7 @@ func (d *described) join(j *planv1.Join, left, right side) {
 	}
 	d.keeps("the rows of both sides", d.grows)
 	if d.grows && !d.expires() {
-		d.warnings = append(d.warnings, "the join keeps the rows of an endless input for ever; "+
+		d.warnings = append(d.warnings, "the join keeps the rows of an unbounded input for ever; "+
 			"bound the event time of each side by the other's or, to add a table's columns to events, join lookup(table)")
 	}
 }

@@ -62,7 +62,7 @@ func resultOf(o *logical.Output, f *facts) (*planv1.Result, error) {
 	case len(t.Key) > 0:
 		r.Unique = f.isUnique(setOf(ints(t.Key)))
 	case !f.appends && !f.ends && onlyAppends(o):
-		return nil, refusal.At(o.Offset, "0A000", "the rows of this query can change, but %q has no key, and so can only append", t.Name).
+		return nil, refusal.At(o.Offset, "0A000", "the rows of this query can change, but %q has no key, and so is append-only", t.Name).
 			WithHint("%s", changesHint(o, f, changingHints[t.Endpoint.Connector], `windows append if their source has the option "event-time"`))
 	}
 	return r, nil

@@ -12,7 +12,7 @@ func (s *Script) checkOrder(outputs []*logical.Output) error {
 			continue
 		}
 		if onlyAppends(o) {
-			return refusal.Unsupported(o.SortOffset, "ORDER BY over an endless input, for a target that only appends,",
+			return refusal.Unsupported(o.SortOffset, "ORDER BY over an unbounded input, for an append-only target,",
 				"a later row may belong before rows that are already written; remove ORDER BY and sort when you read, or use an input that ends")
 		}
 		s.Warnings = append(s.Warnings, "the input does not end, so ORDER BY sorts only the rows of each step")

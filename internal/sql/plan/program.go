@@ -24,7 +24,7 @@ func completeForProgram(r *planv1.Result, o *logical.Output, f *facts) error {
 	switch {
 	case o.Query.Any(looksUpStream):
 		return refusal.Unsupported(o.Offset, "lookup in a stream that does not end",
-			"its first reading has no known end; use a plain join, or declare its topic in the query with CREATE FOREIGN TABLE")
+			"its initial snapshot has no known end; use a plain join, or declare its topic in the query with CREATE FOREIGN TABLE")
 	case len(r.Key) > 0:
 		r.Unique = f.isUnique(setOf(ints(r.Key)))
 	case changes && len(f.keys) > 0 && !isDirect(o, f):

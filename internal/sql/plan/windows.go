@@ -109,7 +109,7 @@ func (d *described) window(w *planv1.Window, in side) {
 		d.keeps("all rows, and a change computes its whole partition again", in.grows)
 	}
 	if in.grows && d.Expiry == nil {
-		d.warnings = append(d.warnings, "the partitions of an endless input grow until one exceeds its limit; "+
+		d.warnings = append(d.warnings, "the partitions of an unbounded input grow until one exceeds its limit; "+
 			"add a window of event time to PARTITION BY, or order by event time and look at most a constant distance ahead")
 	}
 }

@@ -187,7 +187,7 @@ func (h *horizon) reportLate(at, weight int64, effect string) {
 	}
 	n.chain.host.Late(n.index, func() string {
 		shown := value.AppendText(nil, n.chain.session, h.spec.GetTime().GetType(), value.Int(at))
-		return fmt.Sprintf("a row whose window or partner has the time %s reached %s after that time was closed. %s", shown, n.label(), effect)
+		return fmt.Sprintf("a row whose window or matching row has the time %s reached %s after that time was closed. %s", shown, n.label(), effect)
 	})
 }
 

@@ -71,7 +71,7 @@ func pathsOf(s *planv1.Source, inPart func(*planv1.Column) bool) *rows.Paths {
 	return paths
 }
 
-var errTombstone = errors.New("the record is a tombstone, but its table only appends; to delete rows, declare a PRIMARY KEY and use --rebuild")
+var errTombstone = errors.New("the record is a tombstone, but its table is append-only; to delete rows, declare a PRIMARY KEY and use --rebuild")
 
 // read returns the row or the change of a record. A tombstone may have neither.
 func (r *jsonReader) read(key, record []byte) (row value.Row, found bool, err error) {

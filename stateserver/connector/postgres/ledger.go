@@ -93,7 +93,7 @@ func (l *ledger) create(ctx context.Context) (exists bool, err error) {
 	}
 	if !l.to.lacksLedger {
 		l.to.lacksLedger = true
-		l.to.Log.Warn("rows of withdrawn results stay in the table, because " + problem.Error())
+		l.to.Log.Warn("rows of retracted results stay in the table, because " + problem.Error())
 	}
 	return false, db.exec(ctx, "ROLLBACK TO ledger; RELEASE ledger")
 }

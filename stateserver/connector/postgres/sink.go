@@ -19,7 +19,7 @@ import (
 // Settings are the properties of the sink.
 type Settings struct {
 	Login
-	Key       []string      `key:"key" doc:"The columns of a unique index. With a key the sink upserts and deletes; without one it appends."`
+	Key       []string      `key:"key" doc:"The columns of a unique index. With a key the sink upserts and deletes; without one it is append-only."`
 	Changelog bool          `key:"changelog" default:"false" doc:"Whether the values are changes, as from Debezium. It needs a key."`
 	ParseJSON string        `key:"parse-json-text" default:"auto" choices:"auto,always,never" doc:"When a string that is valid JSON is the text of the document in a json or jsonb column. With auto, that holds in changes, and for objects and arrays."`
 	Intervals string        `key:"interval-numbers" default:"reject" choices:"reject,seconds" doc:"What a bare number means for a column of the type interval. In a change, a JSON number always means microseconds."`

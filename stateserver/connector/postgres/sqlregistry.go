@@ -56,9 +56,10 @@ type Owner struct {
 	Results []*planv1.Result
 	// Slots has the names of the job's own replication slots, with which the names of its publications begin.
 	Slots []string
-	// Serves is set for a served job. Lag is how far its views are behind, unless they have a position of their own.
+	// Serves is set if the job was started by `holdfast sql serve`.
 	Serves bool
-	Lag    time.Duration
+	// Lag is how far the views of such a job are behind the database. It does not apply to a view that records its own LSN.
+	Lag time.Duration
 }
 
 // Registry is a connection to a database's record of the jobs that write to it. It is not safe for concurrent use.

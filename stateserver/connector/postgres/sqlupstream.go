@@ -69,7 +69,8 @@ SELECT json_build_object('End', pg_current_wal_insert_lsn() - '0/0'::pg_lsn, 'Jo
 	SELECT min(CASE WHEN p.job IS NULL THEN '0/0' WHEN job IN (TABLE downstream) THEN greatest(lsn, read_lsn) ELSE lsn END - '0/0'::pg_lsn)
 	FROM upstream LEFT JOIN positions p USING (job) WHERE read_lsn IS NULL OR follows IS NOT NULL), 'Served', ` + followsServed + ")"
 
-// sample looks at the jobs whose tables a source follows. A view that is behind has a position too, in the log of the first database.
+// sample returns the progress of the upstream jobs, which write the tables that `source` reads. `source` may also name a delayed
+// view, which records its own LSN in the WAL of the job's first PostgreSQL source.
 func (t *target) sample(ctx context.Context, source string) (s sample, _ error) {
 	i := slices.IndexFunc(t.Operators, func(o *holdfastv1.Operator) bool {
 		return o.Uid == source || plannedName.MatchString(source) && o.GetSource().GetConnector() == "postgres"

@@ -142,7 +142,7 @@ tests:
         eval_time: 10m
         exp_alerts:
           - exp_labels: {job_name: clicks, operator: source}
-            exp_annotations: {summary: 'The database keeps 9GiB of log for source of job clicks. Let the job run, or purge it.'}
+            exp_annotations: {summary: 'The database retains 9GiB of WAL for source of job clicks. Let the job run, or purge it.'}
       - alertname: HoldfastSlotNearlyLost
         eval_time: 10m
         exp_alerts:
@@ -186,7 +186,7 @@ tests:
         eval_time: 6m
         exp_alerts:
           - exp_labels: {job_name: shop, view: broken}
-            exp_annotations: {summary: 'View broken no longer follows its query. `holdfast describe shop` has the cause.'}
+            exp_annotations: {summary: 'View broken is no longer maintained. `holdfast describe shop` has the cause.'}
       - alertname: HoldfastViewStopped
         eval_time: 6m
         exp_alerts:

@@ -18,7 +18,7 @@ func cpuOf(pid int) (time.Duration, error) {
 	path := filepath.Join("/proc", strconv.Itoa(pid), "stat")
 	raw, err := os.ReadFile(path)
 	if err != nil {
-		return 0, fmt.Errorf("read the processor time of a node: %w", err)
+		return 0, fmt.Errorf("read the CPU time of a node: %w", err)
 	}
 	// The name in parentheses may have anything in it; user and system time are the
 	// 12th and 13th field behind it.

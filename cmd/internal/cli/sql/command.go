@@ -39,12 +39,13 @@ type command struct {
 func Command(app *core.App) *cobra.Command {
 	c := &command{App: app}
 	cmd := &cobra.Command{
-		Use: "sql [flags] FILE", GroupID: core.GroupJobs, Short: "Keep the result of a query current", Args: cobra.MaximumNArgs(1),
+		Use: "sql [flags] FILE", GroupID: core.GroupJobs, Short: "Maintain the result of a query incrementally", Args: cobra.MaximumNArgs(1),
 		Long: `Runs a script in PostgreSQL's SQL, from FILE, from -c, or from standard input if FILE is -. The
 script is one job, which the nodes run themselves.
 
 CREATE MATERIALIZED VIEW creates an ordinary table in the database of --database, and keeps
-it equal to its query. INSERT keeps another table, a topic or a directory current. The command
+it equal to its query by incremental view maintenance. Change data capture (CDC) supplies the
+changes of its tables. INSERT maintains another table, a topic or a directory. The command
 returns once the job is submitted, and waits for a job whose input ends. The same script
 continues its job. A changed query needs --rebuild, unless its topic has lost older records:
 then it keeps its rows, and applies from the next record on. DROP MATERIALIZED VIEW removes

@@ -187,7 +187,7 @@ func (f *follower) sayWhatStays() {
 	for _, s := range f.last.GetReplicationSlots() {
 		names += " " + s.GetName()
 	}
-	f.Note("the job has stopped, and leaves its results, a publication and %s in the database. The slot keeps the database's log, which grows "+
+	f.Note("the job has stopped, and leaves its results, a publication and %s in the database. The slot retains WAL, which grows "+
 		"until the job runs again. DROP MATERIALIZED VIEW removes all three, and --remove --name %s keeps the results",
 		names, shell.Word(f.answer.GetName()))
 }

@@ -24,7 +24,8 @@ func serveCommand(app *core.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "serve --database URL", Short: "Maintain all views that a database declares", Args: cobra.NoArgs,
 		Long: `Installs the schema holdfast in a PostgreSQL database, and maintains every view that is created
-there with holdfast.create_view or holdfast.adopt_view. All views share one job and one
+there with holdfast.create_view or holdfast.adopt_view. It reads changes from the WAL (change data
+capture), and applies them incrementally where the query allows. All views share one job and one
 replication slot. A second serve of the same database waits, and takes over when the first ends.
 
 On a cluster the command returns once the job is submitted, and --password must refer to a

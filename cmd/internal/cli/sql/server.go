@@ -91,7 +91,7 @@ func (s *server) runJob(ctx context.Context) (err error) {
 	var seen viewStates
 	err = s.watch(ctx, &seen)
 	if len(seen.views) > 0 {
-		s.Note("the views have stopped. Their replication slot keeps the database's log, which grows until they are served again, " +
+		s.Note("the views have stopped. Their replication slot retains WAL, which grows until they are served again, " +
 			"or until you run this command with --remove")
 	}
 	return err

@@ -50,7 +50,7 @@ func verifyCommand(app *core.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "verify JOB", Short: "Compare the views of a job with what their database answers", Args: cobra.ExactArgs(1),
 		Long: `Lets PostgreSQL run the query of each materialized view of a running job, and shows the rows that
-differ. Both sides are taken at the same position in the database's log, so the application
+differ. Both sides are taken at the same WAL position (LSN), so the application
 may keep writing. The views pause for a few seconds, and the database needs one free replication
 slot for that time. Nothing is changed, and nothing stays if the command is interrupted.
 

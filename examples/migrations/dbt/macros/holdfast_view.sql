@@ -1,4 +1,4 @@
-{# Declares a model as a view that `holdfast sql serve` keeps current. #}
+{# Declares a model as a view that `holdfast sql serve` maintains. #}
 {% materialization holdfast_view, adapter='postgres' %}
   {% set table = this.incorporate(type='table') %}
   {% set name = holdfast_literal(table.include(database=false)) %}

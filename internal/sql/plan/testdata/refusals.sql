@@ -51,7 +51,7 @@ WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM tumble(e, t, '1
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM session(e, t, ^'0 s') -- above zero
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM hop(e, t, '1 h', ^'1 min') -- times its slide
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM hop(e, t, '1 s', ^'1 day') -- 10000
-WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e WHERE extract(dow FROM ^now()) = 1 -- each row of an endless input
+WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e WHERE extract(dow FROM ^now()) = 1 -- each row of an unbounded input
 WITH e AS (SELECT url::timestamp AS t FROM clicks) SELECT 1 FROM e LEFT JOIN clicks ON greatest(t, url::timestamp) > ^now() -- every tick
 SELECT ^now() FROM clicks -- holdfast_positions
 SELECT extract(second FROM ^now()) FROM orders -- every tick
@@ -73,7 +73,7 @@ SELECT 1 FROM orders GROUP BY ^CUBE (id, id, id, id, id, id, id) -- at most 64
 SELECT 1 FROM orders GROUP BY CUBE (id, id, id, id, id, id), ^ROLLUP (id) -- at most 64
 SELECT ^note FROM orders GROUP BY id, ROLLUP (cents) -- must appear in the GROUP BY
 INSERT INTO urls SELECT url FROM clicks ORDER BY ^customer -- sort when you read
-INSERT INTO urls SELECT customer FROM clicks UNION ALL SELECT 1 ORDER BY ^1 -- endless input
+INSERT INTO urls SELECT customer FROM clicks UNION ALL SELECT 1 ORDER BY ^1 -- unbounded input
 SELECT sum(cents), ^cents FROM orders -- GROUP BY
 SELECT ^sum(cents ORDER BY id) FROM orders -- ORDER BY in a call
 SELECT ^array_agg(DISTINCT note) FROM orders -- ordering text
@@ -103,7 +103,7 @@ INSERT INTO ^revenue SELECT 1 -- into the view
 INSERT INTO ^totals SELECT 1 ON CONFLICT DO NOTHING -- ON CONFLICT
 INSERT INTO ^totals SELECT 1 RETURNING id -- RETURNING
 INSERT INTO ^totals DEFAULT VALUES -- DEFAULT VALUES
-INSERT INTO ^totals (total) SELECT cents FROM orders -- can only append
+INSERT INTO ^totals (total) SELECT cents FROM orders -- so is append-only
 INSERT INTO ^urls SELECT max(url COLLATE "C") FROM clicks -- changelog
 INSERT INTO ^urls SELECT a.url FROM clicks a LEFT JOIN clicks b USING (customer) -- changelog
 INSERT INTO urls TABLE ^urls -- its own target

@@ -26,7 +26,7 @@ type Job struct {
 	IgnoresFuture bool
 	// Loading is the reason with which topics hold the gates, or empty.
 	Loading string
-	// TableLag is the number of checkpoints by which the tables of lookups are behind.
+	// TableLag simulates a slow table source: a lookup must wait this many checkpoints until its table has caught up.
 	TableLag uint64
 	// FirstLate describes the first late row.
 	FirstLate string

@@ -36,7 +36,7 @@ type event struct {
 }
 
 // errDiverged means that the slot's transactions are not those that the job has read.
-var errDiverged = errors.New("the log has changed")
+var errDiverged = errors.New("the WAL has changed")
 
 // decoder turns the messages of a stream into events. It skips the events before its starting position.
 type decoder struct {

@@ -150,7 +150,7 @@ func (c *config) explain(err error) (text string, lasting bool) {
 	if table, ok := errors.AsType[inTable](err); ok {
 		place = "the table " + table.name + " in " + place
 	} else if errors.As(err, new(undecodable)) {
-		place = "a change of " + strings.Join(c.spec.Topics, " or ") + " from the write-ahead log of " + place
+		place = "a change of " + strings.Join(c.spec.Topics, " or ") + " from the WAL of " + place
 	}
 	if errors.As(err, new(*publish.Problem)) { // a secret or a certificate is missing
 		lasting = true

@@ -58,7 +58,7 @@ func (r *programConsumer) emitChange(b *source.Batch, c *change) error {
 	}
 	rec := c.layout.record(r.scratch[:0], c.op, c.key, c.before, c.after, c.in.Micros)
 	if rec.err != nil {
-		rec.err = fmt.Errorf("%w (the change stays in the log even if you correct the row; change the field in a new version, or skip the record, or correct "+
+		rec.err = fmt.Errorf("%w (the change stays in the WAL even if you correct the row; change the field in a new version, or skip the record, or correct "+
 			"the row and %s)", rec.err, r.fromScratch(false))
 	}
 	r.scratch = r.emit(b, rec)

@@ -43,7 +43,7 @@ func (c *config) checkServer(ctx context.Context, db *session) (s server, _ erro
 
 // needsLogical returns the advice for a server whose log cannot be decoded.
 func (c *config) needsLogical(s server) string {
-	return fmt.Sprintf("following a table needs wal_level logical, but %s has %s; %s and restart the server. Amazon RDS calls the setting "+
+	return fmt.Sprintf("change data capture needs wal_level logical, but %s has %s; %s and restart the server. Amazon RDS calls the setting "+
 		"rds.logical_replication, and Cloud SQL cloudsql.logical_decoding", c.database.Place(), s.WALLevel, howToSet("wal_level", "logical"))
 }
 
@@ -99,7 +99,7 @@ func (c *config) policedTable(t *table) error {
 }
 
 func unloggedPart(t *table, p part) error {
-	return needsUserAfterGap(gapRewritten, t, "the changes of %s are not in the write-ahead log; if it is an unlogged table, run: ALTER TABLE %[1]s SET LOGGED;", p.Name)
+	return needsUserAfterGap(gapRewritten, t, "the changes of %s are not in the WAL; if it is an unlogged table, run: ALTER TABLE %[1]s SET LOGGED;", p.Name)
 }
 
 // checkVirtual refuses a part whose replica identity has a virtual column.

@@ -156,7 +156,7 @@ func (r *reader) slotGap(s slot) *gap {
 	case s.Invalidated:
 		return gapOf(gapSlotInvalidated, "the server has invalidated the replication slot %s, probably because it retained more than max_slot_wal_keep_size", r.slot())
 	case s.Confirmed > r.state.At.Next:
-		return gapOf(gapSlotAhead, "the replication slot %s is at %s, after the job's position %s: the job has gone back to older state, or something else has "+
+		return gapOf(gapSlotAhead, "the replication slot %s is at %s, after the job's LSN %s: the job has gone back to older state, or something else has "+
 			"read or recreated the slot", r.slot(), s.Confirmed, r.state.At.Next)
 	}
 	return nil

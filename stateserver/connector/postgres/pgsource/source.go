@@ -25,8 +25,8 @@ import (
 // Settings are the properties of the source.
 type Settings struct {
 	postgres.Login
-	Mode        string         `key:"scan.startup.mode" default:"initial" choices:"initial,snapshot,latest-offset" doc:"initial reads the tables and then follows them. snapshot only reads them, and needs no slot. latest-offset only follows them."`
-	Emit        string         `key:"emit" default:"changes" choices:"changes,inserts" doc:"Whether the values are changes, or the plain rows of the first reading and of inserts."`
+	Mode        string         `key:"scan.startup.mode" default:"initial" choices:"initial,snapshot,latest-offset" doc:"initial takes a snapshot of the tables and then captures their changes (CDC). snapshot only reads the tables, and needs no slot. latest-offset only captures changes."`
+	Emit        string         `key:"emit" default:"changes" choices:"changes,inserts" doc:"Whether the values are changes, or the plain rows of the initial snapshot and of inserts."`
 	EventTime   string         `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`
 	Excluded    []string       `key:"exclude-columns" doc:"Columns that the source leaves out, in any of its tables."`
 	Unchanged   string         `key:"unchanged-values" default:"auto" choices:"auto,absent,fetch" doc:"Whether a large value that an update has not changed is absent, or fetched from the table. auto fetches it if the program declares the fields of its rows."`
@@ -36,7 +36,7 @@ type Settings struct {
 	AfterGap    string         `key:"after-gap" default:"auto" choices:"auto,read-again,continue" doc:"Whether the source reads its tables again when you accept a gap. auto does so for changes in the mode initial."`
 	Slot        string         `key:"slot.name" doc:"A replication slot of yours, which the source never creates or drops. By default it has its own."`
 	Publication string         `key:"publication.name" doc:"A publication of yours, which the source never changes or drops. By default it has its own."`
-	ChunkRows   int            `key:"chunk.max-rows" default:"32768" min:"1" max:"1000000" doc:"The most rows that one query of the first reading returns. Chunks of wide rows are smaller."`
+	ChunkRows   int            `key:"chunk.max-rows" default:"32768" min:"1" max:"1000000" doc:"The most rows that one query of the initial snapshot returns. Chunks of wide rows are smaller."`
 	Catalog     time.Duration  `key:"catalog.interval" default:"5 s" min:"10 ms" doc:"How often the source looks in the catalog for changes that the slot does not deliver."`
 	Zone        *time.Location `key:"time-zone" doc:"The zone in which a timestamp without a time zone becomes an instant, for event-time or for a field of the program."`
 }

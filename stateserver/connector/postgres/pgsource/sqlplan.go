@@ -137,7 +137,7 @@ func (c *config) checkFollowable(t *table) error {
 	case t.Kind == "m":
 		return needsUser("%s is a materialized view of PostgreSQL, whose changes cannot be published; let Holdfast maintain it too, by adding its definition to the script", t.Name)
 	case t.Kind != "r" && !t.partitioned():
-		return needsUser("%s is a foreign table, or another relation whose changes are not in the write-ahead log; name an ordinary or partitioned table", t.Name)
+		return needsUser("%s is a foreign table, or another relation whose changes are not in the WAL; name an ordinary or partitioned table", t.Name)
 	case t.OID < firstUserOID:
 		return needsUser("%s is a table of the system, whose changes cannot be published", t.Name)
 	case t.Policed:

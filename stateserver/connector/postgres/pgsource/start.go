@@ -340,7 +340,7 @@ func (r *reader) warn(s server) {
 		r.consumer.noteTable(t.table)
 	}
 	if s.Unlimited {
-		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s keeps the write-ahead log without a limit, and can fill the "+
+		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s retains WAL without a limit, and can fill the "+
 			"database's disk; %s SELECT pg_reload_conf();", r.slot(), howToSet("max_slot_wal_keep_size", "'50GB'")))
 	}
 }

@@ -47,7 +47,7 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 	}
 	pg, err := logIn(ctx, pc)
 	if hasCode(err, noPrivilege) {
-		return nil, needsUser("the user may not read the write-ahead log; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())
+		return nil, needsUser("the user may not read the WAL; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())
 	}
 	if err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ type Job struct {
 	Source   connector.Spec
 	Env      *connector.Env
 	TimeZone string
-	// Series is that of the gate of a served job, and otherwise empty.
+	// Series names the row of holdfast_progress in which a job of `sql serve` records its LSN. It is empty for other jobs.
 	Series string
 	// Checkpoint asks for a checkpoint, so that a long interval delays nothing.
 	Checkpoint func()
@@ -52,7 +52,7 @@ type Comparison struct {
 // ErrBehind means that the views have not reached a position in time.
 var ErrBehind = errors.New("its results have not caught up with the database within 30 seconds")
 
-var errPassed = errors.New("it has not stopped at the position of a snapshot; try again")
+var errPassed = errors.New("it has not stopped at the LSN of a snapshot; try again")
 
 // Begin takes the snapshots. The job's results wait meanwhile, usually for a second or two.
 func Begin(ctx context.Context, job Job) (_ *Comparison, err error) {

@@ -9,7 +9,7 @@ from holdfast.engine.chain.resultflow import Flow
 from holdfast.engine.probe.totals import moment
 from holdfast.engine.records.stamps import PLAIN, REVISION, Label
 
-UPGRADE = "Results are withdrawn once all nodes have release 0.3.0"
+UPGRADE = "Results are retracted once all nodes have release 0.3.0"
 
 
 @dataclasses.dataclass(frozen=True)
@@ -44,7 +44,7 @@ class Edition:
         if "behind-watermark" not in tally.notices:
             tally.notice("behind-watermark", (
                 f"a record of {moment(time)} came after the clock had moved the watermark to {moment(operator.time.reached)}. It "
-                f"is joined, but {results} are not withdrawn. {UPGRADE}"
+                f"is joined, but {results} are not retracted. {UPGRADE}"
             ))
 
 

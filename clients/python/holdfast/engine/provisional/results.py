@@ -131,7 +131,7 @@ class Results:
         for withdrawal in withdrawals:
             task.totals.counts[tally.withdrawn] += 1
             if tap.is_open:
-                tap.add(f"(the earlier result{key_phrase(self._operator, 'of')} is withdrawn)", withdrawal.time)
+                tap.add(f"(the earlier result{key_phrase(self._operator, 'of')} is retracted)", withdrawal.time)
             task.withdrawals.pass_on(uid, withdrawal)
 
     def notice_correction(self, window_end: int) -> None:

@@ -105,7 +105,7 @@ public final class JoinedStreams<A, B> {
      */
     public JoinedStreams<A, B> fullOuter() {
         if (hasTable()) {
-            throw new IllegalArgumentException("a table join cannot be a full outer join, because a row can get a partner at any "
+            throw new IllegalArgumentException("a table join cannot be a full outer join, because a matching row can arrive at any "
                     + "later time: use leftOuter(), a window join or an interval join");
         }
         join.setLeftOuter(true).setRightOuter(true);

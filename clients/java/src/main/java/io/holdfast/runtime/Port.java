@@ -112,7 +112,7 @@ final class Port {
             return LEFT_OUT;
         }
         if (value == null && side != null && !side.table() && !Edition.keeps030(task.open)) {
-            throw new NullPointerException("a value of a join is null, which stands for a missing partner. Filter such values out");
+            throw new NullPointerException("a value of a join is null, which stands for a missing match. Filter such values out");
         }
         long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
         Task.checkSize(size + (ofSource ? original.size() : 0), Task.ROW_BYTES);
