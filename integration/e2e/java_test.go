@@ -167,7 +167,7 @@ func TestJava_QuickStart(t *testing.T) {
 	if os.Getenv("HOLDFAST_TEST_JAVA_INSTALL") == "" {
 		t.Skip("Maven runs six times, which takes minutes: set HOLDFAST_TEST_JAVA_INSTALL=1, as `make test-installations` does")
 	}
-	const page, jar = "docs/quickstart-java.md", "holdfast-0.4.0.jar"
+	const page, jar = "docs/quickstart-java.md", "holdfast-0.5.0.jar"
 	kafka, root, kept := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)[1], harness.ModuleRoot(t), t.TempDir()
 	text := strings.ReplaceAll(readText(t, root, page), "```bash reader", "```bash")
 	follow := func(t *testing.T, without string, prepare func(folder string)) (folder string) {
