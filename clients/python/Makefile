@@ -19,16 +19,8 @@ wheel: $(BUILD) ## wheel and sdist into build/python-dist
 test: $(VENV) ## its own tests, four at a time; the conformance kit has those of the protocol
 	$(PYTHON) -m pytest -q -n 4
 
-.PHONY: bench
-bench: $(VENV) ## what a record costs a counter, on an idle machine
-	$(PYTHON) scripts/bench.py
-
-.PHONY: bench-joins
-bench-joins: $(VENV) ## whether a record costs a join more when its keys hold ten times as much; needs make build
-	PATH=$(abspath $(TOP))/bin:$$PATH $(PYTHON) scripts/bench_joins.py $(RECORDS)
-
 .PHONY: bench-pyflink
-bench-pyflink: $(VENV) $(FLINK) ## the same beside PyFlink, which it installs; needs Java 17, Maven, and make build
+bench-pyflink: $(VENV) $(FLINK) ## the speed of a counter beside PyFlink, which it installs; needs Java 17, Maven, and make build
 	$(PYTHON) scripts/bench_pyflink.py $(FLINK) $(dir $(FLINK))bin/python $(RECORDS)
 
 .PHONY: check

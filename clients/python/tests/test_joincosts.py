@@ -1,4 +1,4 @@
-"""What joins cost, counted in calls and in bytes. `scripts/bench_joins.py` measures their time."""
+"""What joins cost, counted in calls and in bytes."""
 
 import contextlib
 import pickle
