@@ -99,6 +99,7 @@ nav:
           - docs/reference/time.md
           - docs/reference/failed-records.md
           - docs/reference/observing.md
+          - docs/reference/languages.md
           - docs/reference/flink.md
       - SQL:
           - docs/reference/sql.md

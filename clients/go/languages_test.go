@@ -44,7 +44,7 @@ func TestLanguages_TableIsTrue(t *testing.T) {
 		"Avro in the program":   yesNo(declares(t, "kafka/decoding", "^NewSource$")),
 		"before they are sent":  yesNo(declares(t, "../../internal/engine/window", "^Combine$")),
 	}
-	page, err := os.ReadFile("../../docs/languages.md")
+	page, err := os.ReadFile("../../docs/reference/languages.md")
 	require.NoError(t, err)
 	_, table, _ := strings.Cut(string(page), "| feature | Go |")
 	table, _, _ = strings.Cut(table, "\n\n")
@@ -57,11 +57,11 @@ func TestLanguages_TableIsTrue(t *testing.T) {
 			}
 		}
 		if row[1] != found {
-			t.Errorf("docs/languages.md says %q of %s, but the client has %q", row[1], row[0], found)
+			t.Errorf("docs/reference/languages.md says %q of %s, but the client has %q", row[1], row[0], found)
 		}
 	}
 	if len(cells) > 0 {
-		t.Errorf("docs/languages.md has no rows for %v", cells)
+		t.Errorf("docs/reference/languages.md has no rows for %v", cells)
 	}
 }
 

@@ -1,4 +1,4 @@
-"""The column of Python in the table of docs/languages.md. The other clients check their columns in tests of the same name."""
+"""The column of Python in docs/reference/languages.md. The other clients check their columns in tests of the same name."""
 
 import inspect
 import pathlib
@@ -78,6 +78,6 @@ def test_table_is_true():
         "Avro in the program": yes_no(not hf.KafkaSource("in", BROKERS, format=hf.Registry("http://unused")).on_nodes),
         "before they are sent": yes_no(declares("combin")),
     }
-    page = (pathlib.Path(__file__).parents[3] / "docs/languages.md").read_text(encoding="utf-8")
+    page = (pathlib.Path(__file__).parents[3] / "docs/reference/languages.md").read_text(encoding="utf-8")
     rows = [line.split(" | ") for line in page.partition("| feature | Go |")[2].partition("\n\n")[0].splitlines()[2:]]
     assert {next((words for words in cells if words in row[0]), row[0]): row[2] for row in rows} == cells

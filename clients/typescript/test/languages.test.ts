@@ -1,4 +1,4 @@
-// The column of TypeScript in the table of docs/languages.md. The other clients check their columns in tests of the same name.
+// The column of TypeScript in docs/reference/languages.md. The other clients check their columns in tests of the same name.
 import assert from "node:assert/strict"
 import { readFileSync } from "node:fs"
 import { test } from "node:test"
@@ -52,7 +52,7 @@ test("the table of languages is true", async () => {
     "Avro in the program": yesNo(!source?.kafkaSource?.properties.format),
     "before they are sent": yesNo(declares(/combin/i)),
   }
-  const page = readFileSync(new URL("../../../docs/languages.md", import.meta.url), "utf8")
+  const page = readFileSync(new URL("../../../docs/reference/languages.md", import.meta.url), "utf8")
   const lines = page.split("| feature | Go |")[1]?.split("\n\n")[0]?.split("\n").slice(2) ?? []
   const rows = lines.map((line) => line.split(" | "))
   const said = rows.map(([feature = "", ...row]) => [

@@ -20,7 +20,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** The column of Java in the table of docs/languages.md. The other clients check their columns in tests of the same name. */
+/** The column of Java in docs/reference/languages.md. The other clients check their columns in tests of the same name. */
 class LanguagesTest {
     private static final Format REGISTRY = new Format(Map.of("format", "registry", "registry.url", "http://unused"));
 
@@ -98,7 +98,7 @@ class LanguagesTest {
         cells.put("Avro in the program", yesNo(!source.getKafkaSource().containsProperties("format")));
         cells.put("before they are sent", yesNo(hasClass("combin")));
 
-        String page = Files.readString(Path.of("../../docs/languages.md"));
+        String page = Files.readString(Path.of("../../docs/reference/languages.md"));
         Map<String, String> said = new TreeMap<>();
         page.substring(page.indexOf("| feature | Go |")).lines().skip(2).takeWhile(line -> line.startsWith("|")).forEach(line -> {
             String[] row = line.split(" \\| ");
