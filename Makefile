@@ -184,7 +184,8 @@ conformance: ## test-conformance, and then write clients/conformance/matrix.md
 # The packages whose hottest functions have limits.
 INSTRUCTIONS_PKGS := ./clients/go ./internal/engine/edgecodec ./clients/go/kafka/internal/fetch ./internal/engine/rounds ./internal/engine/slot \
   ./internal/engine/workingcopy ./internal/grpccodec ./internal/rows/fileformat ./internal/rows/messageformat ./internal/sql/relational \
-  ./stateserver/backend/filesystem ./stateserver/connector/kafka ./stateserver/connector/postgres ./stateserver/shortcut
+  ./stateserver/backend/filesystem ./stateserver/connector/kafka ./stateserver/connector/postgres ./stateserver/shortcut \
+  ./stateserver/connector/filesystem/filesink
 
 .PHONY: instructions
 instructions: ## count instructions and allocations of the record path, and write them as the new limits

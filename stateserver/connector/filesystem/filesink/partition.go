@@ -1,6 +1,7 @@
 package filesink
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"regexp"
@@ -81,6 +82,9 @@ type partitioner struct {
 	value      []byte
 	// `present` records, for each level, whether any row has contained that level's column.
 	present []bool
+	// `fields` has the current row's value for each level, and `recent` has each level's last directory.
+	fields []rows.Value
+	recent []namedValue
 	// `dir` is the last row's directory, which is empty or ends with a slash. `timed` is set if the row has a time partition.
 	dir   []byte
 	timed bool
@@ -90,32 +94,75 @@ type partitioner struct {
 	timeDir, layout string
 }
 
+// namedValue is a value in JSON, with the name of its directory.
+type namedValue struct{ value, name []byte }
+
 func newPartitioner(c config) *partitioner {
 	return &partitioner{
 		levels: c.levels, keepsEmpty: c.EmptyText == "empty", present: make([]bool, len(c.levels)), conv: rows.Converter{Zone: cmp.Or(c.Zone, time.UTC)},
+		fields: make([]rows.Value, len(c.levels)), recent: make([]namedValue, len(c.levels)),
 	}
 }
 
 // `locate` sets p.dir to the directory of the given row.
 func (p *partitioner) locate(r publish.Row) error {
 	p.dir, p.timed = p.dir[:0], false
+	if err := p.findFields(r.Value); err != nil {
+		return err
+	}
 	for i, l := range p.levels {
 		if l.column == "" {
 			p.appendTime(l, time.UnixMilli(r.TimestampMs))
 			continue
 		}
-		v, err := rows.Field(r.Value, l.column)
-		if err != nil {
-			return err
-		}
+		v := p.fields[i]
 		p.present[i] = p.present[i] || v != nil
-		if err := p.appendValue(l, v); err != nil {
+		if err := p.appendRecent(l, v, &p.recent[i]); err != nil {
 			return rows.InColumn(l.column, err)
 		}
 	}
 	if len(p.dir) > maxDirBytes {
 		return rows.Reject("the path of its partition has more than %d bytes", maxDirBytes)
 	}
+	return nil
+}
+
+// findFields sets p.fields in one pass, which ends at the last field that a level needs.
+func (p *partitioner) findFields(row []byte) error {
+	clear(p.fields)
+	missing := 0
+	for _, l := range p.levels {
+		if l.column != "" {
+			missing++
+		}
+	}
+	if missing == 0 {
+		return nil
+	}
+	s := rows.Fields(row)
+	for missing > 0 && s.Next() {
+		for i := range p.levels {
+			if column := p.levels[i].column; string(s.Name) == column && column != "" && p.fields[i] == nil {
+				p.fields[i] = s.Value
+				missing--
+			}
+		}
+	}
+	return s.Err
+}
+
+// appendRecent is like appendValue, but converts a run of equal values only once.
+func (p *partitioner) appendRecent(l level, v rows.Value, recent *namedValue) error {
+	if recent.name != nil && bytes.Equal(v, recent.value) {
+		p.dir = append(p.dir, recent.name...)
+		return nil
+	}
+	start := len(p.dir)
+	if err := p.appendValue(l, v); err != nil || l.layout != "" {
+		return err
+	}
+	recent.value = append(recent.value[:0], v...)
+	recent.name = append(recent.name[:0], p.dir[start:]...)
 	return nil
 }
 
