@@ -101,6 +101,8 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	cfg.FlushDelay = given.FlushDelay
 	database := pgcompute.NewPool(ctx, s.node.Connectors().Env, given.delegateTimeout)
 	given.options.HasOlderNodes = func() bool { return !feature.SQLAnyView.EnabledAt(s.node.Link().ClusterVersion()) }
+	loaded := make(chan struct{}, 1)
+	go s.askForCheckpoints(s.node.Access().AsNode(ctx), loaded, 0)
 	var news chan struct{}
 	if found.serves() {
 		news = make(chan struct{}, 1)
@@ -111,7 +113,9 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 		if sink := sqltask.LetterSink(o); letters != nil && sink != "" {
 			cfg.OperatorUIDs = append(cfg.OperatorUIDs, sink)
 		}
-		programs[o.GetUid()] = &sqltask.Program{Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, DeadLetters: letters, Database: database, News: news}
+		programs[o.GetUid()] = &sqltask.Program{
+			Plan: found.plan, Options: given.options, Errors: given.ErrorSettings, DeadLetters: letters, Database: database, News: news, Loaded: loaded,
+		}
 		if o.GetSource() == nil || relational.FromProgram(o) {
 			continue
 		}

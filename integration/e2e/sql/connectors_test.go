@@ -3,6 +3,7 @@ package sql
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -84,4 +85,22 @@ func TestFiles_ALeadingZeroAfterTheSampleSuspends(t *testing.T) {
 	r.awaitDescribed("zips", "SUSPENDED")
 	r.awaitDescribed("zips", "column zip")
 	r.awaitDescribed("zips", "CREATE FOREIGN TABLE")
+}
+
+func TestLookup_TheEndOfAFileBeginsACheckpoint(t *testing.T) {
+	t.Parallel()
+	k := kafka.Shared(t)
+	c := harness.Processes(t, harness.Options{Size: 1, Files: true})
+	file := filepath.Join(c.FilesDir(), "users.csv")
+	require.NoError(t, os.WriteFile(file, []byte("id\n1\n"), 0o600))
+	c.CommandLine().Must("sql", "--name", "known", "--set", "execution.checkpointing.interval=24 h",
+		"--set", "execution.checkpointing.dir="+c.CheckpointDir("known"), "-c", fmt.Sprintf(`
+		CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s');
+		CREATE SERVER disk FOREIGN DATA WRAPPER filesystem OPTIONS (format 'csv');
+		CREATE SERVER nowhere FOREIGN DATA WRAPPER blackhole;
+		CREATE FOREIGN TABLE clicks (id int) SERVER bus OPTIONS (topic '%s');
+		CREATE FOREIGN TABLE users (id int) SERVER disk OPTIONS (path '%s');
+		CREATE FOREIGN TABLE known (id int) SERVER nowhere;
+		INSERT INTO known SELECT id FROM clicks JOIN lookup(users) USING (id)`, k.Bootstrap, k.Topic("clicks", 1), file))
+	c.WaitCheckpoint("known", 0)
 }

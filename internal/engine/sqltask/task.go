@@ -31,6 +31,8 @@ type Program struct {
 	DeadLetters *DeadLetters
 	// News gets a value, if it has room, when a checkpoint would have work to do. It may be nil.
 	News chan<- struct{}
+	// Loaded is like News, for the end of a lookup's bounded table. The lookup stores all its events until the next checkpoint.
+	Loaded chan<- struct{}
 }
 
 // NewTask implements [slot.Program].
@@ -141,17 +143,25 @@ func (t *task) Step(checkpoint uint64) error {
 }
 
 func (t *task) announce() {
-	if !t.chain.HasNews() {
-		return
+	if t.chain.HasNews() {
+		notify(t.News)
 	}
+}
+
+func notify(listener chan<- struct{}) {
 	select {
-	case t.News <- struct{}{}:
+	case listener <- struct{}{}:
 	default:
 	}
 }
 
 // End implements slot.Stepper.
-func (t *task) End() error { return t.explain(t.chain.End()) }
+func (t *task) End() error {
+	if t.chain.LoadsLookup() {
+		defer notify(t.Loaded)
+	}
+	return t.explain(t.chain.End())
+}
 
 // longestReadingStep limits the steps of a first reading, because its progress shows only at checkpoints (rule Q41).
 const longestReadingStep = 10 * time.Second

@@ -5,6 +5,7 @@ import (
 	"math"
 
 	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
 var (
@@ -63,7 +64,14 @@ func subtractTimes(a, b value.Value) (value.Value, error) {
 // moveTimestamp adds an interval to a date or timestamp, or subtracts it.
 func moveTimestamp(c *call) (Func, error) {
 	isDate, zone, backwards := c.kind(0) == date, c.zoneOf(c.kind(0)), c.sign() < 0
+	shift, isElapsed := elapsedConstant(c.exprs[1])
+	if backwards {
+		shift = -shift
+	}
 	return c.onBoth(func(at, by value.Value) (_ value.Value, err error) {
+		if isElapsed && !isDate && isModerate(at.Int()) {
+			return value.Timestamp(at.Int() + shift)
+		}
 		if isDate {
 			at, err = dateAtTime(at, value.Int(0))
 		}
@@ -193,7 +201,36 @@ func dateBin(c *call) (Func, error) {
 	if stride, ok := ConstantValue(c.exprs[0]); ok && stride.Interval().Months != 0 {
 		return nil, unsupported("date_bin with months or years", "use date_trunc with 'month', 'quarter' or 'year'")
 	}
-	return c.onAll(binStart)
+	stride, hasStride := elapsedConstant(c.exprs[0])
+	origin, hasOrigin := ConstantValue(c.exprs[2])
+	if !hasStride || stride <= 0 || !hasOrigin || origin.IsNull() || !isModerate(origin.Int()) {
+		return c.onAll(binStart)
+	}
+	given, _ := ConstantValue(c.exprs[0])
+	timestamp := c.args[1]
+	return func(row value.Row) (value.Value, error) {
+		switch at, err := timestamp(row); {
+		case err != nil || at.IsNull():
+			return null, err
+		case isModerate(at.Int()):
+			return value.Timestamp(origin.Int() + value.FloorDiv(at.Int()-origin.Int(), stride)*stride)
+		default:
+			return binStart(operands{given, at, origin})
+		}
+	}, nil
+}
+
+// isModerate reports whether a few such numbers of microseconds can be added without an overflow.
+func isModerate(micros int64) bool { return -1<<60 < micros && micros < 1<<60 }
+
+// elapsedConstant returns the microseconds of a constant, moderate interval without days and months, such as the size of a window.
+func elapsedConstant(e *planv1.Expr) (micros int64, ok bool) {
+	v, ok := ConstantValue(e)
+	if !ok || v.IsNull() {
+		return 0, false
+	}
+	i := v.Interval()
+	return i.Micros, i.Months == 0 && i.Days == 0 && isModerate(i.Micros)
 }
 
 func binStart(v operands) (value.Value, error) {

@@ -280,7 +280,7 @@ func (a *aggregate) flushGroups(changed []*group) error {
 			return err
 		}
 		if a.collects { // the results may be far larger than the changes
-			g.accumulators = nil
+			clear(g.accumulators)
 			g.emitted = outcome{}
 		}
 	}

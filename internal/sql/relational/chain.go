@@ -62,6 +62,9 @@ type Chain struct {
 	// `retained` is the size of the scratch buffers that wide rows have grown.
 	retained int
 
+	// `batched` counts the deltas that have entered a batch. An edge keeps no other rows.
+	batched uint64
+
 	values  slab[value.Value]
 	bytes   slab[byte]
 	decoded value.Row
@@ -218,6 +221,11 @@ func (c *Chain) Moving() bool {
 func (c *Chain) Reading() bool {
 	r, ok := c.nodes[0].operator.(*reader)
 	return ok && r.place.Op == tuple.Held && r.in > r.inAtStep
+}
+
+// LoadsLookup reports whether the chain's source is bounded, and is the table of a lookup.
+func (c *Chain) LoadsLookup() bool {
+	return c.nodes[0].spec.GetSource().GetBounded() && c.roles.lookedUp[c.nodes[0].index]
 }
 
 // Totals counts the rows of an operator since its chain was created.

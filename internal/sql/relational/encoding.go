@@ -110,7 +110,7 @@ func (d *decoder) sized() []byte {
 // frozen returns bytes that never change as a string.
 func frozen(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
-// slab hands out short slices from larger allocations. It never reuses memory.
+// slab hands out short slices from larger allocations. It reuses memory only after `rewind`.
 type slab[T any] struct {
 	free []T
 	// `separate` is set while each slice gets an allocation of its own.
@@ -130,6 +130,14 @@ func (s *slab[T]) take(n int) []T {
 	taken := s.free[:n:n]
 	s.free = s.free[n:]
 	return taken
+}
+
+// rewind takes back the slices that were handed out since s.free was `mark`, unless another allocation has begun. Nobody may still use them.
+func (s *slab[T]) rewind(mark []T) {
+	if taken := len(mark) - len(s.free); taken > 0 && len(s.free) > 0 && &mark[taken] == &s.free[0] {
+		clear(mark[:taken])
+		s.free = mark
+	}
 }
 
 func (s *slab[T]) clone(from []T) []T {

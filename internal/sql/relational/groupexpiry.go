@@ -41,7 +41,7 @@ func (a *aggregate) timeOf(d *delta) (at, rows int64, err error) {
 		rows += in.int()
 	}
 	c := a.chain
-	c.decoded, err = value.DecodeRow(c.decoded[:0], string(keys))
+	c.decoded, err = value.DecodeRow(c.decoded[:0], frozen(keys))
 	if len(c.decoded) != a.groups.keys {
 		return 0, 0, cmp.Or(err, errMalformed)
 	}
@@ -99,10 +99,24 @@ func (a *aggregate) dropArguments(all []*group) error {
 // takeThrough removes and returns the groups up to a time.
 func (gs *groups) takeThrough(at int64) []*group {
 	average := gs.size / max(len(gs.changed), 1)
-	taken := takeIf(&gs.changed, func(g *group) bool { return g.time <= at })
-	for _, g := range taken {
-		delete(gs.byKey, string(g.key))
+	for _, g := range gs.changed[len(gs.times):] {
+		gs.times = append(gs.times, g.time)
 	}
+	var taken []*group
+	for i, time := range gs.times {
+		switch g := gs.changed[i]; {
+		case time <= at:
+			taken = append(taken, g)
+			delete(gs.byKey, frozen(g.key))
+		case len(taken) > 0:
+			gs.changed[i-len(taken)] = g
+			gs.times[i-len(taken)] = time
+		}
+	}
+	kept := len(gs.changed) - len(taken)
+	clear(gs.changed[kept:])
+	gs.changed = gs.changed[:kept]
+	gs.times = gs.times[:kept]
 	gs.size -= average * len(taken)
 	return taken
 }

@@ -54,6 +54,9 @@ type group struct {
 	// `time` is when the group ends. In a combiner, `first` has the encoded keys of the first row.
 	time  int64
 	first string
+	// Most groups have one spelling and few calls, which then need no allocations of their own.
+	oneSpelling [1]spelling
+	fewCalls    [2]expr.Accumulator
 }
 
 // outcome is a row, an error, or neither.
@@ -95,6 +98,8 @@ type groups struct {
 	calls   []call
 	byKey   map[string]*group
 	changed []*group
+	// `times` repeats the times of the first groups in `changed`, so that a search for dead groups follows no pointers.
+	times   []int64
 	size    int
 	scratch []byte
 }
@@ -116,7 +121,9 @@ func newGroups(c *Chain, a *planv1.Aggregate) (*groups, error) {
 }
 
 func (gs *groups) empty() *group {
-	g := &group{accumulators: make([]expr.Accumulator, len(gs.calls))}
+	g := &group{}
+	g.spellings = g.oneSpelling[:0]
+	g.accumulators = slices.Grow(g.fewCalls[:0], len(gs.calls))[:len(gs.calls)]
 	for i, c := range gs.calls {
 		g.accumulators[i] = c.create()
 	}
@@ -127,7 +134,7 @@ func (gs *groups) empty() *group {
 func (gs *groups) create(key []byte, row value.Row) *group {
 	g := gs.empty()
 	g.key = bytes.Clone(key)
-	gs.byKey[string(key)] = g
+	gs.byKey[frozen(g.key)] = g
 	gs.changed = append(gs.changed, g)
 	gs.size += groupOverhead + callOverhead*len(gs.calls)
 	for _, v := range row {
@@ -171,6 +178,7 @@ func (gs *groups) check(row value.Row) (err error) {
 func (gs *groups) take() []*group {
 	changed := gs.changed
 	gs.changed = nil
+	gs.times = nil
 	gs.size = 0
 	clear(gs.byKey)
 	return changed

@@ -94,7 +94,7 @@ func (p *panes) sendEarlier(e *edge, g *group) (err error) {
 	}
 	for n := p.GetCount(); n > 1 && err == nil; n-- {
 		for i := 0; i < len(g.spellings) && err == nil; i++ {
-			g.spellings[i].row, err = p.moveBack(g.spellings[i].row)
+			g.spellings[i].row, err = p.moveBack(e.from.chain, g.spellings[i].row)
 		}
 		if err == nil {
 			p.key, err = e.keyOf(p.key[:0], p.row)
@@ -107,7 +107,7 @@ func (p *panes) sendEarlier(e *edge, g *group) (err error) {
 }
 
 // moveBack returns the encoded keys of the previous window, and leaves their values in p.row.
-func (p *panes) moveBack(keys string) (_ string, err error) {
+func (p *panes) moveBack(c *Chain, keys string) (_ string, err error) {
 	if p.row, err = value.DecodeRow(p.row[:0], keys); err != nil {
 		return "", err
 	}
@@ -115,5 +115,5 @@ func (p *panes) moveBack(keys string) (_ string, err error) {
 		p.row[i] = value.Int(p.row[i].Int() - p.GetSlide())
 	}
 	p.encoded = value.AppendRow(p.encoded[:0], p.row)
-	return string(p.encoded), nil
+	return c.text(p.encoded), nil
 }

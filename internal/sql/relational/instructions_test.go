@@ -73,6 +73,15 @@ func TestInstructions_CountDistinct(t *testing.T) {
 	countQuery(t, bid, "SELECT count(DISTINCT auction) + count(DISTINCT auction) FILTER (WHERE price > 5050), to_char(at, 'MM-DD') FROM bids GROUP BY 2")
 }
 
+func TestInstructions_DropByWindow(t *testing.T) {
+	countQuery(t, bid, "SELECT price, url FROM bids WHERE date_bin('10 s', at, '2000-01-01') + interval '10 s' < at")
+}
+
+// Each record begins a group.
+func TestInstructions_OpenWindows(t *testing.T) {
+	countQuery(t, bid, "SELECT count(*), '' FROM bids GROUP BY price, date_bin('10 s', at, '2000-01-01')")
+}
+
 func TestInstructions_ShortTop(t *testing.T) {
 	countQuery(t, bid, "SELECT DISTINCT ON (auction) price, url FROM bids ORDER BY auction, at DESC")
 }

@@ -291,6 +291,7 @@ type batch struct {
 func (b *batch) add(d delta, size int) error {
 	b.deltas = append(b.deltas, d)
 	b.size += size
+	b.to.chain.batched++
 	if len(b.deltas) < batchRows && b.size < batchBytes {
 		return nil
 	}

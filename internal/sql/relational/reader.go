@@ -44,6 +44,8 @@ func (r *reader) read(key, record []byte) error {
 		return r.readTuple(record)
 	}
 	r.in++
+	c := r.chain
+	mark, batched := c.values.free, c.batched
 	row, found, err := r.json.read(key, record)
 	if err != nil {
 		return r.fail(err, 1, true)
@@ -51,7 +53,11 @@ func (r *reader) read(key, record []byte) error {
 	if !found {
 		return nil
 	}
-	return r.emitRecord(row)
+	err = r.emitRecord(row)
+	if c.batched == batched { // the row was filtered out, combined or sent, so the next one can have its memory
+		c.values.rewind(mark)
+	}
+	return err
 }
 
 func (r *reader) readValues() error {
