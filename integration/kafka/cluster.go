@@ -176,6 +176,9 @@ func (k *Cluster) pidFile(i int) string {
 	return filepath.Join(k.dir, fmt.Sprintf("node-%d", i+1), "pid")
 }
 
+// Pid returns the process of a broker of the test's own.
+func (k *Cluster) Pid(i int) int { return k.signal(i, 0) }
+
 // Kill ends a broker of the test's own, from 0, with SIGKILL.
 func (k *Cluster) Kill(i int) {
 	k.t.Helper()

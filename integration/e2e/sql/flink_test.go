@@ -2,6 +2,7 @@ package sql
 
 import (
 	"bufio"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -10,56 +11,88 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/integration/nexmark/sqlsuite"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// flink is a JVM that runs one job after the other. It is stopped outside its turns.
+var flinkBackend = flag.String("sql.backend", "hashmap", "Flink's state backend: hashmap or rocksdb")
+
+// flink is a JVM that runs one job after the other. It is stopped while it has no job.
 type flink struct {
-	backend string
+	*backlog
+	dir     string
 	process *os.Process
 	input   io.Writer
-	answers *bufio.Scanner
+	answers chan string
+	// `printed` has the lines of the connector print. It may be read while no job runs.
+	printed []string
 }
 
-// startFlinks starts a JVM for each of Flink's backends, or none if FLINK_LIB is not set.
-func startFlinks(b *testing.B) (all []*flink) {
-	if os.Getenv("FLINK_LIB") == "" {
-		return nil
-	}
+// startFlink starts a JVM that lasts as long as `owner`.
+func startFlink(t, owner testing.TB, events *backlog) *flink {
 	const runner = "../../nexmark/java/run.sh"
-	dir := b.TempDir()
-	if out, err := exec.CommandContext(b.Context(), runner, "build", "flink", dir).CombinedOutput(); err != nil {
-		b.Fatalf("%v: %s", err, out)
+	dir := owner.TempDir()
+	if out, err := exec.CommandContext(t.Context(), runner, "build", "flink", dir).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, out)
 	}
-	for _, backend := range []string{"hashmap", "rocksdb"} {
-		java := exec.CommandContext(b.Context(), runner, "sql", "flink", dir, backend, "file://"+dir)
-		java.Stderr = os.Stderr
-		input, err := java.StdinPipe()
-		require.NoError(b, err)
-		output, err := java.StdoutPipe()
-		require.NoError(b, err)
-		require.NoError(b, java.Start())
-		b.Cleanup(func() { _ = java.Wait() }) // the end of the context has killed it
-		all = append(all, &flink{backend, java.Process, input, bufio.NewScanner(output)})
-	}
-	return all
+	java := exec.CommandContext(owner.Context(), runner, "sql", "flink", dir, *flinkBackend, "file://"+dir, checkpointInterval())
+	java.Stderr = os.Stderr
+	input, err := java.StdinPipe()
+	require.NoError(t, err)
+	output, err := java.StdoutPipe()
+	require.NoError(t, err)
+	require.NoError(t, java.Start())
+	owner.Cleanup(func() { _ = java.Wait() }) // the end of the context has killed it
+	f := &flink{backlog: events, dir: dir, process: java.Process, input: input, answers: make(chan string, 1)}
+	go f.listen(bufio.NewScanner(output))
+	return f
 }
 
-// turn lets the process run during `work`.
-func (f *flink) turn(b *testing.B, work func()) {
-	f.resume(b)
-	work()
-	f.pause(b)
+func needFlink(t testing.TB) {
+	if os.Getenv("FLINK_LIB") == "" {
+		t.Skip("FLINK_LIB does not name the directory with Flink's jars")
+	}
 }
 
-func (f *flink) resume(b *testing.B) { require.NoError(b, f.process.Signal(syscall.SIGCONT)) }
-func (f *flink) pause(b *testing.B)  { require.NoError(b, f.process.Signal(syscall.SIGSTOP)) }
-
-// replaceJob cancels the current job, and starts a script unless that is empty.
-func (f *flink) replaceJob(b *testing.B, script string) {
-	_, err := fmt.Fprintln(f.input, strings.ReplaceAll(script, "\n", " "))
-	require.NoError(b, err)
-	if !f.answers.Scan() || f.answers.Text() != "ok" {
-		b.Fatalf("Flink answers %q", f.answers.Text())
+func (f *flink) listen(lines *bufio.Scanner) {
+	defer close(f.answers)
+	for lines.Scan() {
+		if answer, ok := strings.CutPrefix(lines.Text(), "ok "); ok {
+			f.answers <- answer
+		} else {
+			f.printed = append(f.printed, lines.Text())
+		}
 	}
+}
+
+func (f *flink) ask(t testing.TB, command string) (c recordCounts) {
+	_, err := fmt.Fprintln(f.input, strings.ReplaceAll(command, "\n", " "))
+	require.NoError(t, err)
+	if _, err := fmt.Sscan(<-f.answers, &c.read, &c.written); err != nil {
+		t.Fatalf("Flink has not answered %.40q: %v", command, err)
+	}
+	return c
+}
+
+func (f *flink) pids() []int { return []int{f.process.Pid} }
+
+func (f *flink) start(t testing.TB, q sqlsuite.Query) {
+	sink := "WITH ('connector' = 'blackhole')"
+	if q.Name == "q10" {
+		sink = fmt.Sprintf("PARTITIONED BY (c6, c7) WITH ('connector' = 'filesystem', 'format' = 'csv', 'path' = 'file://%s/results')", f.dir)
+	}
+	f.startInto(t, q, sink)
+}
+
+func (f *flink) startInto(t testing.TB, q sqlsuite.Query, sink string) {
+	require.NoError(t, f.process.Signal(syscall.SIGCONT))
+	source := fmt.Sprintf("'topic' = '%s', 'properties.bootstrap.servers' = '%s', 'properties.group.id' = 'flink'", f.topic, f.kafka.Bootstrap)
+	f.ask(t, q.InFlink(source, sink))
+}
+
+func (f *flink) checkpoint(t testing.TB) recordCounts { return f.ask(t, "checkpoint") }
+
+func (f *flink) stop(t testing.TB) {
+	f.ask(t, "cancel")
+	require.NoError(t, f.process.Signal(syscall.SIGSTOP))
 }

@@ -1,73 +1,89 @@
 package sql
 
 import (
-	"hash/crc32"
+	"errors"
+	"fmt"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/integration/nexmark/sqlsuite"
+	"github.com/holdfast-io/holdfast/internal/machine"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-const lapPartitions, batchEvents = 4, 1000
+// A turn has this many laps, of which the first warms the job up.
+const laps = 5
 
-// A lap is some of Nexmark's events, encoded in advance so that appending them takes little time. Each element has a batch for each
-// partition.
-type lap [][lapPartitions][]byte
+// A sample has the bytes that the broker has sent, and the processor time that their reader has used.
+type sample struct {
+	sent int64
+	used time.Duration
+}
 
-func newLap(next func() []byte, events int) lap {
-	l := make(lap, events/lapPartitions/batchEvents)
-	for i := range l {
-		for n := range batchEvents * lapPartitions {
-			p := n % lapPartitions
-			l[i][p] = appendRecord(l[i][p], n/lapPartitions, next())
-		}
-		for p, records := range l[i] {
-			l[i][p] = encodeBatch(records, batchEvents)
+func (l *backlog) sample(t testing.TB, r racer) sample {
+	used, err := machine.ProcessorTime(r.pids()...)
+	require.NoError(t, err)
+	return sample{l.sent(t), used - machine.CompilerTime(r.pids()...)}
+}
+
+// awaitSent waits until the broker has sent a number of bytes since its start.
+func (l *backlog) awaitSent(t testing.TB, bytes int64) {
+	deadline := time.Now().Add(harness.Patience())
+	for ticks := time.Tick(10 * time.Millisecond); l.sent(t) < bytes; {
+		if now := <-ticks; now.After(deadline) {
+			t.Fatalf("the job has yet to fetch %d bytes of its lap after %s", bytes-l.sent(t), harness.Patience())
 		}
 	}
-	return l
 }
 
-func (l lap) events() int { return len(l) * lapPartitions * batchEvents }
-
-func appendRecord(records []byte, index int, event []byte) []byte {
-	record := kmsg.Record{OffsetDelta: int32(index), Value: event}
-	record.Length = int32(len(record.AppendTo(records)) - len(records) - 1) // without the length itself
-	return record.AppendTo(records)
+// finish takes a job's last checkpoint. It first waits until the job is idle, so that one checkpoint is usually enough.
+func (l *backlog) finish(t testing.TB, r racer) (c recordCounts) {
+	const watch = 300 * time.Millisecond // longer than the interval of Flink's watermarks
+	harness.Until(t, "the end of the backlog", func() error {
+		if processorTime(t, r.pids(), func() { <-time.After(watch) }) > watch/2 {
+			return errors.New("the job is busy")
+		}
+		if c = r.checkpoint(t); c.read != l.records {
+			return fmt.Errorf("the job has read %d records, want %d", c.read, l.records)
+		}
+		return nil
+	})
+	return c
 }
 
-func encodeBatch(records []byte, count int32) []byte {
-	const lengthEnd, checksumEnd = 12, 21
-	now := time.Now().UnixMilli()
-	batch := kmsg.RecordBatch{
-		Magic: 2, LastOffsetDelta: count - 1, FirstTimestamp: now, MaxTimestamp: now,
-		ProducerID: -1, ProducerEpoch: -1, FirstSequence: -1, NumRecords: count, Records: records,
+// warmUp runs a query for two laps. A new JVM reaches its steady rate after about 1.5 million events.
+func (l *backlog) warmUp(t testing.TB, r racer, q sqlsuite.Query) {
+	before := l.sent(t)
+	r.start(t, q)
+	defer r.stop(t)
+	l.awaitSent(t, before+2*l.bytes/laps)
+}
+
+// measure runs a query on the backlog. It reports the events per core-second of each lap, and of all laps after the first.
+func (l *backlog) measure(b *testing.B, r racer, q sqlsuite.Query) {
+	var ends [1 + laps]sample
+	ends[0] = l.sample(b, r)
+	r.start(b, q)
+	defer r.stop(b)
+	for lap := int64(1); lap <= laps; lap++ {
+		l.awaitSent(b, ends[0].sent+lap*l.bytes/laps)
+		ends[lap] = l.sample(b, r)
 	}
-	encoded := batch.AppendTo(nil)
-	batch.Length = int32(len(encoded) - lengthEnd)
-	batch.CRC = int32(crc32.Checksum(encoded[checksumEnd:], crc32.MakeTable(crc32.Castagnoli)))
-	return batch.AppendTo(encoded[:0])
-}
-
-// appendTo appends the events to a topic of a single broker.
-func (l lap) appendTo(b *testing.B, k *kafka.Cluster, topic string) {
-	topics, err := kadm.NewClient(k.Client()).ListTopics(b.Context(), topic)
-	require.NoError(b, err)
-	for _, batches := range l {
-		to := kmsg.ProduceRequestTopic{Topic: topic, TopicID: topics[topic].ID}
-		for p, batch := range batches {
-			to.Partitions = append(to.Partitions, kmsg.ProduceRequestTopicPartition{Partition: int32(p), Records: batch})
-		}
-		request := kmsg.ProduceRequest{Acks: -1, TimeoutMillis: 60_000, Topics: []kmsg.ProduceRequestTopic{to}}
-		response, err := request.RequestWith(b.Context(), k.Client().SeedBrokers()[0])
-		require.NoError(b, err)
-		for _, p := range response.Topics[0].Partitions {
-			require.NoError(b, kerr.ErrorForCode(p.ErrorCode))
-		}
+	counts := l.finish(b, r)
+	ends[laps] = l.sample(b, r)
+	fetched := float64(ends[laps].sent - ends[0].sent)
+	rate := func(from, to sample) float64 {
+		return float64(l.events) * float64(to.sent-from.sent) / fetched / (to.used - from.used).Seconds()
+	}
+	for lap := 1; lap <= laps; lap++ {
+		b.ReportMetric(rate(ends[lap-1], ends[lap]), fmt.Sprint("lap-", lap))
+	}
+	b.ReportMetric(rate(ends[1], ends[laps]), "events/core-s")
+	b.ReportMetric(float64(l.events), "events")
+	b.ReportMetric(fetched/float64(l.bytes), "fetched/stored")
+	b.ReportMetric(raceInterval.Seconds(), "s/checkpoint")
+	if !q.Changes {
+		b.ReportMetric(float64(counts.written), "rows")
 	}
 }

@@ -1,88 +1,91 @@
 package sql
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
+	"syscall"
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/holdfast-io/holdfast/integration/harness"
-	"github.com/holdfast-io/holdfast/integration/kafka"
 	"github.com/holdfast-io/holdfast/integration/nexmark/sqlsuite"
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 var (
-	lapEvents = flag.Int("sql.lap", 1_000_000, "the events in a lap of BenchmarkNexmark")
-	timedLaps = flag.Int("sql.laps", 3, "the laps of BenchmarkNexmark that count")
-	onRocksDB = flag.String("sql.rocksdb", "", "the queries of BenchmarkNexmark that Flink also runs on RocksDB, as in q3,q15 (default: all with state)")
+	raceEvents   = flag.Int("sql.events", 5_000_000, "the events that each query of a race reads")
+	raceInterval = flag.Duration("sql.interval", 10*time.Second, "the time between checkpoints in a race")
+	raceLock     = flag.String("sql.lock", "", "a file to lock during each turn of a race, so that other work can use the machine in between")
 )
 
-// A new JVM reaches its steady rate after about warmEvents events.
-const warmEvents = 1_500_000
+func checkpointInterval() string { return fmt.Sprint(raceInterval.Milliseconds(), "ms") }
 
-// A track is what all races share.
-type track struct {
-	cluster *harness.Cluster
-	kafka   *kafka.Cluster
-	flinks  []*flink
-	dir     string
-	// The first lap does not count.
-	laps []lap
+// A racer is a system that runs one query at a time on a backlog.
+type racer interface {
+	pids() []int
+	start(testing.TB, sqlsuite.Query)
+	// checkpoint takes a checkpoint, and waits for it.
+	checkpoint(testing.TB) recordCounts
+	stop(testing.TB)
 }
 
-func newTrack(b *testing.B, next func() []byte) *track {
-	t := &track{kafka: kafka.Own(b, 1, 1024), flinks: startFlinks(b)}
-	t.cluster = harness.Processes(b, harness.Options{Files: true, Flags: []string{"--debug-pprof"}})
-	t.dir = t.cluster.FilesDir()
-	require.NoError(b, os.WriteFile(filepath.Join(t.dir, "side.csv"), sqlsuite.SideInput(), 0o600))
-	for range 1 + *timedLaps {
-		t.laps = append(t.laps, newLap(next, *lapEvents))
-	}
-	return t
+// recordCounts has the events that a job has read, and the changes of its result.
+type recordCounts struct{ read, written int }
+
+// BenchmarkNexmark runs Nexmark's queries in Holdfast and in Flink. A turn can be selected by its name, such as Nexmark/q5/holdfast.
+func BenchmarkNexmark(b *testing.B) {
+	race(b, "nexmark", sqlsuite.NewGenerator(sqlsuite.DefaultRate).Next, racedQueries()...)
 }
 
 // BenchmarkAsOfJoin is like BenchmarkNexmark, for an as-of join and Flink's temporal join.
-// Its first lap warms the JVM up.
 func BenchmarkAsOfJoin(b *testing.B) {
-	t := newTrack(b, new(sqlsuite.Versions).Next)
-	b.Run("join", func(b *testing.B) { t.race(b, sqlsuite.AsOfJoin, t.flinksFor(sqlsuite.AsOfJoin)) })
+	race(b, "versions", new(sqlsuite.Versions).Next, sqlsuite.AsOfJoin)
 }
 
-// BenchmarkNexmark appends events to a topic in laps, which Holdfast and Flink read by turns. A turn ends when a checkpoint has
-// committed the last offsets. Each ratio compares with the backend on which Flink is faster.
-func BenchmarkNexmark(b *testing.B) {
-	t := newTrack(b, sqlsuite.NewGenerator(sqlsuite.DefaultRate).Next)
-	var ratios []float64
-	for i, q := range sqlsuite.Queries() {
-		if i == 0 {
-			b.Run("warm-up", func(b *testing.B) { t.warmUp(b, q) })
-		}
-		if q.Name == "q6" { // Flink cannot run it
-			continue
-		}
-		b.Run(q.Name, func(b *testing.B) { ratios = append(ratios, t.race(b, q, t.flinksFor(q))) })
-	}
-	if len(t.flinks) > 0 && len(ratios) > 0 {
-		fmt.Printf("geometric mean %.2f, worst %.2f\n", geometricMean(ratios), slices.Min(ratios))
+// racedQueries leaves out q6, which Flink cannot run.
+func racedQueries() []sqlsuite.Query {
+	return slices.DeleteFunc(sqlsuite.Queries(), func(q sqlsuite.Query) bool { return q.Name == "q6" })
+}
+
+func race(all *testing.B, name string, next func() []byte, queries ...sqlsuite.Query) {
+	unlock := lockMachine(all)
+	events := newBacklog(all, name, *raceEvents, next)
+	unlock()
+	var jvm *flink
+	for _, q := range queries {
+		all.Run(q.Name, func(b *testing.B) {
+			b.Run("holdfast", func(b *testing.B) {
+				nodes := startRacingNodes(b, events)
+				defer lockMachine(b)()
+				events.measure(b, nodes, q)
+			})
+			b.Run("flink", func(b *testing.B) {
+				needFlink(b)
+				defer lockMachine(b)()
+				if jvm == nil {
+					jvm = startFlink(b, all, events)
+					events.warmUp(b, jvm, q)
+				}
+				events.measure(b, jvm, q)
+			})
+		})
 	}
 }
 
-// flinksFor leaves out RocksDB unless a query needs it.
-func (t *track) flinksFor(q sqlsuite.Query) []*flink {
-	if q.Stateless || *onRocksDB != "" && !slices.Contains(strings.Split(*onRocksDB, ","), q.Name) {
-		return t.flinks[:min(1, len(t.flinks))]
+func lockMachine(b *testing.B) (unlock func()) {
+	if *raceLock == "" {
+		return func() {}
 	}
-	return t.flinks
+	file, err := os.OpenFile(*raceLock, os.O_CREATE|os.O_RDONLY, 0o600)
+	require.NoError(b, err)
+	require.NoError(b, syscall.Flock(int(file.Fd()), syscall.LOCK_EX))
+	b.ResetTimer()
+	return func() { file.Close() }
 }
 
 func geometricMean(values []float64) float64 {
@@ -93,144 +96,55 @@ func geometricMean(values []float64) float64 {
 	return math.Exp(sum / float64(len(values)))
 }
 
-// A race is one query on a topic of its own.
-type race struct {
-	*track
-	sqlsuite.Query
-	b     *testing.B
-	topic string
-	// `ends` has the offsets after the current lap.
-	ends map[int32]int64
+// racingNodes is a new cluster for one query.
+type racingNodes struct {
+	*backlog
+	cluster *harness.Cluster
 }
 
-func (t *track) newRace(b *testing.B, q sqlsuite.Query) *race {
-	return &race{track: t, Query: q, b: b, topic: t.kafka.Topic(q.Name, lapPartitions)}
+const racingJob = "race"
+
+func startRacingNodes(b *testing.B, events *backlog) racingNodes {
+	return racingNodes{events, harness.Processes(b, harness.Options{Files: true, Flags: []string{"--debug-pprof"}})}
 }
 
-// warmUp repeats all laps until each JVM has had warmEvents events.
-func (t *track) warmUp(b *testing.B, q sqlsuite.Query) {
-	var laps []lap
-	for len(laps)**lapEvents < warmEvents {
-		laps = append(laps, t.laps...)
-	}
-	r := t.newRace(b, q)
-	defer r.stop(t.flinks)
-	r.start(t.flinks, slices.Concat(laps...))
-}
+func (n racingNodes) pids() []int { return pidsOf(n.cluster) }
 
-// start starts the query in all systems, which then read a lap that does not count. They do so side by side, to share their waits.
-func (r *race) start(flinks []*flink, untimed lap) {
-	for _, f := range flinks {
-		f.resume(r.b)
-		f.replaceJob(r.b, r.flinkScript(f.backend))
+func (n racingNodes) start(t testing.TB, q sqlsuite.Query) {
+	dir := n.cluster.FilesDir()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "side.csv"), sqlsuite.SideInput(), 0o600))
+	sink := fmt.Sprintf("nowhere OPTIONS (changelog '%t')", q.Changes)
+	if q.Name == "q10" {
+		sink = fmt.Sprintf(`disk OPTIONS (path '%s/results', "partition-by" 'c6,c7', "sink.rolling-policy.rollover-interval" '1 ms')`, dir)
 	}
-	r.cluster.For(r.b).CommandLine().Must("sql", "--name", r.topic, "-p", "2", "-c", r.script(),
-		"--set", "execution.checkpointing.dir="+r.cluster.CheckpointDir(r.topic))
-	r.feedHoldfast(untimed)
-	for _, f := range flinks {
-		r.await(f.backend)
-	}
-	for _, f := range flinks {
-		f.pause(r.b)
-	}
-}
-
-// feedHoldfast appends a lap to the topic, and waits until Holdfast has published its output.
-func (r *race) feedHoldfast(l lap) {
-	l.appendTo(r.b, r.kafka, r.topic)
-	ends, err := r.kafka.Ends(r.topic, false)
-	require.NoError(r.b, err)
-	r.ends = ends
-	r.await("holdfast")
-	r.cluster.For(r.b).WaitJob(r.topic, "the output", published)
-}
-
-// race reports each system's events per core-second, and returns the ratio.
-func (t *track) race(b *testing.B, q sqlsuite.Query, flinks []*flink) float64 {
-	r := t.newRace(b, q)
-	defer r.stop(flinks)
-	r.start(flinks, t.laps[0])
-	rates := map[string][]float64{}
-	for _, l := range t.laps[1:] {
-		measure := func(system string, pids []int, work func()) {
-			rates[system] = append(rates[system], float64(l.events())/processorTime(b, pids, work).Seconds())
-		}
-		measure("holdfast", pidsOf(t.cluster), func() { r.feedHoldfast(l) })
-		for _, f := range flinks {
-			measure(f.backend, []int{f.process.Pid}, func() { f.turn(b, func() { r.await(f.backend) }) })
-		}
-	}
-	b.ReportMetric(float64(*lapEvents), "events/lap")
-	return report(b, rates)
-}
-
-func report(b *testing.B, rates map[string][]float64) (ratio float64) {
-	medians := map[string]float64{}
-	for system, laps := range rates {
-		b.Logf("the laps of %s: %.0f", system, laps)
-		medians[system] = quantile(laps, 0.5)
-		b.ReportMetric(medians[system], system)
-	}
-	if len(medians) > 1 {
-		ratio = medians["holdfast"] / max(medians["hashmap"], medians["rocksdb"])
-		b.ReportMetric(ratio, "ratio")
-	}
-	return ratio
-}
-
-func (r *race) script() string {
-	sink := fmt.Sprintf("nowhere OPTIONS (changelog '%t')", r.Changes)
-	if r.Name == "q10" {
-		sink = fmt.Sprintf(`disk OPTIONS (path '%s/holdfast', "partition-by" 'c6,c7', "sink.rolling-policy.rollover-interval" '1 ms')`, r.dir)
-	}
-	return fmt.Sprintf(`CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s', "group.id" 'holdfast');
+	script := fmt.Sprintf(`CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s', "group.id" '%s');
 		CREATE SERVER disk FOREIGN DATA WRAPPER filesystem OPTIONS (format 'csv');
 		CREATE SERVER nowhere FOREIGN DATA WRAPPER blackhole;
 		CREATE FOREIGN TABLE side_input (id bigint, label text) SERVER disk OPTIONS (path '%s/side.csv');
-		%s CREATE FOREIGN TABLE results (%s) SERVER %s; INSERT INTO results %s`, r.kafka.Bootstrap, r.dir, sqlsuite.Schema(r.topic), r.Columns(), sink, r.Text)
+		%s CREATE FOREIGN TABLE results (%s) SERVER %s; INSERT INTO results %s`,
+		n.kafka.Bootstrap, harness.RandomName("holdfast"), dir, sqlsuite.Schema(n.topic), q.Columns(), sink, q.Text)
+	n.cluster.CommandLine().Must("sql", "--name", racingJob, "-p", "2", "-c", script,
+		"--set", "execution.checkpointing.dir="+n.cluster.CheckpointDir(racingJob), "--set", "execution.checkpointing.interval="+checkpointInterval())
 }
 
-func (r *race) flinkScript(group string) string {
-	sink := "WITH ('connector' = 'blackhole')"
-	if r.Name == "q10" {
-		sink = fmt.Sprintf("PARTITIONED BY (c6, c7) WITH ('connector' = 'filesystem', 'format' = 'csv', 'path' = 'file://%s/flink')", r.dir)
-	}
-	return r.InFlink(fmt.Sprintf("'topic' = '%s', 'properties.bootstrap.servers' = '%s', 'properties.group.id' = '%s'", r.topic, r.kafka.Bootstrap, group), sink)
-}
-
-// Flink commits offsets only when a poll returns, which takes ten seconds on a silent topic. So each partition gets an event that no
-// query selects after each nudgeEvery.
-const nudge, nudgeEvery = `{"dateTime":"2024-01-01 00:00:00.000","event_type":3}`, 200 * time.Millisecond
-
-// await waits until a system has committed the end of the lap.
-func (r *race) await(group string) {
-	nudged := time.Now()
-	harness.Until(r.b, "the last offsets of "+group, func() error {
-		if time.Since(nudged) > nudgeEvery {
-			nudged = time.Now()
-			batch := encodeBatch(appendRecord(nil, 0, []byte(nudge)), 1)
-			lap{{batch, batch, batch, batch}}.appendTo(r.b, r.kafka, r.topic)
+func (n racingNodes) checkpoint(t testing.TB) (c recordCounts) {
+	triggered, err := n.cluster.Trigger(racingJob, harness.RandomName("checkpoint"))
+	require.NoError(t, err)
+	n.cluster.WaitOperation(triggered.GetOperationId())
+	totals := n.cluster.WaitJob(racingJob, "the output", published).GetTotals()
+	for _, operator := range totals {
+		if operator.GetLate() > 0 {
+			t.Fatalf("%s has dropped %d late rows", operator.GetOperatorUid(), operator.GetLate())
 		}
-		offsets, err := r.kafka.Committed(group, r.topic)
-		for p, end := range r.ends {
-			if offsets[p] < end {
-				return errors.Join(fmt.Errorf("the offsets are %v, want %v", offsets, r.ends), err)
-			}
-		}
-		return nil
-	})
+	}
+	return recordCounts{int(totals[0].GetRecordsIn()), int(totals[len(totals)-1].GetRecordsIn())}
 }
 
-func (r *race) stop(flinks []*flink) {
-	if r.b.Failed() {
-		r.b.Log(r.cluster.For(r.b).CommandLine().Must("describe", r.topic))
+func (n racingNodes) stop(t testing.TB) {
+	if t.Failed() {
+		t.Log(n.cluster.CommandLine().Must("describe", racingJob))
 	}
-	r.cluster.For(r.b).CommandLine().Must("cancel", r.topic)
-	for _, f := range flinks {
-		f.turn(r.b, func() { f.replaceJob(r.b, "") })
-	}
-	_, err := kadm.NewClient(r.kafka.Client()).DeleteTopic(r.b.Context(), r.topic)
-	require.NoError(r.b, err)
+	require.NoError(t, n.cluster.Cancel(racingJob))
 }
 
 func published(job *holdfastv1.JobDescription) error {

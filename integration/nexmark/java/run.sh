@@ -4,7 +4,7 @@
 #   run.sh fetch DIR                copies Flink's jars, which flink/pom.xml lists, into DIR. Set FLINK_LIB to that directory.
 #   run.sh build SYSTEM OUT         compiles into the directory OUT
 #   run.sh run SYSTEM OUT ARGS...   ARGS: servers topic query backend dir job events parallelism
-#   run.sh sql flink OUT ARGS...    ARGS: backend dir. Each line of the input is a script
+#   run.sh sql flink OUT ARGS...    ARGS: backend dir interval. flink/Script.java describes the input
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 root=$here/../../..
@@ -29,6 +29,8 @@ case "${1:-} ${2:-}" in
     { cat "$here/flink/imports.txt"; grep -v '^import io\.holdfast\.' "$here/Queries.java"; } >"$3/Queries.java"
     javac -proc:none -nowarn -cp "${FLINK_LIB:?must name the directory with the jars of Flink}/*" -d "$3/flink-classes" \
       "$3/Queries.java" "$here/Event.java" "$here"/flink/*.java
+    mkdir -p "$3/flink-classes/META-INF/services"
+    echo RecordCounts >"$3/flink-classes/META-INF/services/org.apache.flink.metrics.reporter.MetricReporterFactory"
     ;;
   "run java")
     # The state is on the nodes.
@@ -36,7 +38,7 @@ case "${1:-} ${2:-}" in
     ;;
   "run flink" | "sql flink")
     case $1:${6:-} in
-      sql:*) main=Script heap=(-Xms4g -Xmx4g) ;;
+      sql:*) main=Script heap=(-Xms8g -Xmx8g) ;;
       # These queries have little state.
       run:append | run:upsert | run:parquet | run:avro* | run:csv) main=Connectors heap=(-Xms1g -Xmx1g) ;;
       *) main=Queries heap=(-Xms4g -Xmx4g) ;;

@@ -7,7 +7,7 @@ import (
 
 // AsOfJoin joins each bid with the reserve price that its auction had at that time. It is not a query of Nexmark.
 var AsOfJoin = Query{
-	Name: "as-of", Types: []string{"bigint", "bigint", "bigint"},
+	Name: "join", Types: []string{"bigint", "bigint", "bigint"},
 	Text: "SELECT b.auction, b.price, a.reserve FROM bid b " +
 		"JOIN LATERAL (SELECT reserve FROM auction a WHERE a.id = b.auction AND a.date_time <= b.date_time ORDER BY a.date_time DESC LIMIT 1) a ON true",
 }

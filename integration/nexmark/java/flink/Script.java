@@ -3,60 +3,90 @@ import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.util.HashMap;
 import java.util.Map;
+import org.apache.flink.api.common.JobID;
 import org.apache.flink.configuration.Configuration;
-import org.apache.flink.core.execution.JobClient;
+import org.apache.flink.runtime.minicluster.MiniCluster;
+import org.apache.flink.runtime.minicluster.MiniClusterConfiguration;
+import org.apache.flink.streaming.api.environment.StreamExecutionEnvironment;
 import org.apache.flink.table.annotation.DataTypeHint;
-import org.apache.flink.table.api.TableResult;
 import org.apache.flink.table.api.bridge.java.StreamTableEnvironment;
 import org.apache.flink.table.data.StringData;
 import org.apache.flink.table.functions.FunctionContext;
 import org.apache.flink.table.functions.ScalarFunction;
 import org.apache.flink.table.functions.TableFunction;
 
-/** Runs each line of its input as a script in Flink SQL, until the next line. All scripts share one JVM, which thus stays warm. */
+/** Runs scripts in Flink SQL, one after the other. They share one cluster in one JVM, which thus stays warm. */
 public final class Script {
+    private static final int PARALLELISM = 2;
     private static final Map<String, String> SETTINGS = Map.of(
             // The process is stopped while another system has its turn.
-            "heartbeat.timeout", "1 h",
-            "pekko.ask.timeout", "1 h",
-            "classloader.check-leaked-classloader", "false");
+            "heartbeat.timeout", "10 h",
+            "pekko.ask.timeout", "10 h",
+            "classloader.check-leaked-classloader", "false",
+            "metrics.reporter.counts.factory.class", RecordCounts.class.getName());
 
-    private Script() {}
+    private final String backend;
+    private final String dir;
+    private final String interval;
+    private final MiniCluster cluster;
+    private JobID job;
 
-    /** The arguments are the backend and the directory for checkpoints. Each line is answered with a line. */
-    public static void main(String[] args) throws Exception {
-        BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        JobClient job = null;
-        for (String script = input.readLine(); script != null; script = input.readLine()) {
-            try {
-                JobClient previous = job;
-                job = null;
-                if (previous != null) {
-                    var ended = previous.getJobExecutionResult().exceptionally(cancelled -> null);
-                    previous.cancel();
-                    ended.get();
+    private Script(String backend, String dir, String interval) throws Exception {
+        this.backend = backend;
+        this.dir = dir;
+        this.interval = interval;
+        cluster = new MiniCluster(new MiniClusterConfiguration.Builder()
+                .setConfiguration(Configuration.fromMap(environment().getConfiguration().toMap()))
+                .setNumSlotsPerTaskManager(PARALLELISM).build());
+        cluster.start();
+    }
+
+    /**
+     * The arguments are the backend, and the directory and interval of checkpoints. Each line of the input is a script, "checkpoint" or
+     * "cancel". Its answer is "ok", with the numbers of records that the job has read and written.
+     */
+    public static void main(String[] args) {
+        try (BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8))) {
+            Script script = new Script(args[0], args[1], args[2]);
+            for (String line = input.readLine(); line != null; line = input.readLine()) {
+                switch (line) {
+                    case "checkpoint" -> script.cluster.triggerCheckpoint(script.job).get();
+                    case "cancel" -> script.cancel();
+                    default -> script.start(line);
                 }
-                job = script.isEmpty() ? null : start(args[0], args[1], script);
-                System.out.println("ok");
-            } catch (RuntimeException e) {
-                e.printStackTrace();
-                System.out.println("failed");
+                System.out.println("ok " + RecordCounts.of("Source: ") + " " + RecordCounts.of("Writer"));
             }
+        } catch (Exception e) {
+            e.printStackTrace();
+            System.exit(1);
         }
         System.exit(0);
     }
 
-    private static JobClient start(String backend, String dir, String script) {
-        StreamTableEnvironment tables = Engine.tables(
-                Engine.environment(backend, dir, Configuration.fromMap(SETTINGS)).enableCheckpointing(1000).setParallelism(2));
+    private StreamExecutionEnvironment environment() {
+        Configuration settings = Configuration.fromMap(SETTINGS);
+        settings.setString("execution.checkpointing.interval", interval);
+        return Engine.environment(backend, dir, settings).setParallelism(PARALLELISM);
+    }
+
+    private void start(String script) throws Exception {
+        StreamExecutionEnvironment env = environment();
+        StreamTableEnvironment tables = Engine.tables(env);
         SETTINGS.forEach(tables.getConfig()::set);
         tables.createTemporarySystemFunction("count_char", CountChar.class);
         tables.createTemporarySystemFunction("side_input", SideInput.class);
-        TableResult result = null;
-        for (String statement : script.split(";")) {
-            result = tables.executeSql(statement);
+        int insert = script.lastIndexOf(';');
+        for (String statement : script.substring(0, insert).split(";")) {
+            tables.executeSql(statement);
         }
-        return result.getJobClient().orElseThrow();
+        tables.createStatementSet().addInsertSql(script.substring(insert + 1)).attachAsDataStream();
+        job = cluster.submitJob(env.getStreamGraph().getJobGraph()).get().getJobID();
+    }
+
+    private void cancel() throws Exception {
+        cluster.cancelJob(job).get();
+        cluster.requestJobResult(job).get();
+        System.gc(); // or the next job would pay for collecting this one's state
     }
 
     /** Counts an ASCII character in a text. */
