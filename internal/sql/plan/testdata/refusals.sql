@@ -126,7 +126,7 @@ CREATE FOREIGN TABLE f (a int) SERVER bus OPTIONS (group^.id 'a') -- double quot
 ^CREATE SERVER s FOREIGN DATA WRAPPER postgres_fdw -- postgres, kafka, filesystem and blackhole
 CREATE SERVER s FOREIGN DATA WRAPPER postgres OPTIONS (^"on-truncate" 'ignore') -- gap
 CREATE SERVER s FOREIGN DATA WRAPPER postgres OPTIONS ("scan.startup.mode" 'latest-offset'); IMPORT FOREIGN SCHEMA public FROM SERVER s INTO r; TABLE ^r.orders -- gap
-CREATE SERVER s FOREIGN DATA WRAPPER postgres OPTIONS ("scan.startup.mode" 'snapshot'); IMPORT FOREIGN SCHEMA public FROM SERVER s INTO r; TABLE ^r.orders -- follows
+CREATE SERVER s FOREIGN DATA WRAPPER postgres OPTIONS ("scan.startup.mode" 'snapshot'); IMPORT FOREIGN SCHEMA public FROM SERVER s INTO r; TABLE ^r.orders -- captures the changes
 ALTER FOREIGN TABLE orders OPTIONS (^"after-gap" 'continue') -- gap
 ALTER FOREIGN TABLE ^clicks ADD COLUMN a int -- OPTIONS
 TABLE clicks; ALTER FOREIGN TABLE ^clicks OPTIONS (format 'json') -- before the query
