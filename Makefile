@@ -93,6 +93,10 @@ build-next:
 demo: build ## a cluster, an embedded Kafka and a job to watch, on this machine
 	bin/holdfast demo
 
+.PHONY: demo-views
+demo-views: build postgres ## a view that changes in a temporary PostgreSQL while nodes are killed
+	bin/holdfast demo views --postgres-bin "$$(scripts/postgres.sh)"
+
 .PHONY: clean
 clean: ## remove bin/ and build/ (tools come back from their cache)
 	rm -rf bin build

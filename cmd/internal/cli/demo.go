@@ -26,11 +26,12 @@ SIGKILL and under traffic; then lets a separate process read the topic again and
 compare it with the state and with what was printed. Takes less than 90 seconds
 and leaves nothing behind. If the output is not a terminal, its last line is the result as
 JSON. The exit code is 1 if a count is wrong or a process did not recover.`,
-		Example: "  holdfast demo\n  holdfast demo --keep --records-per-second 50",
+		Example: "  holdfast demo\n  holdfast demo --keep --records-per-second 50\n  holdfast demo views",
 	}
 	cmd.Flags().BoolVar(&cfg.Keep, "keep", false, "keep the demo running until Ctrl-C, and print commands to try")
 	cmd.Flags().Float64Var(&cfg.RecordsPerSecond, "records-per-second", 200, "rate of the traffic")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "empty directory for data and logs, which stay (default: a temporary one)")
+	cmd.AddCommand(a.demoViewsCommand())
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		if cfg.RecordsPerSecond < 1 || cfg.RecordsPerSecond > 10000 {
 			return exit.Errorf(exit.Usage, "--records-per-second must be from 1 to 10000, got %g", cfg.RecordsPerSecond)
@@ -42,13 +43,45 @@ JSON. The exit code is 1 if a count is wrong or a process did not recover.`,
 
 func (a *app) demo(ctx context.Context, cfg demo.Config) error {
 	cfg.User, cfg.Host = core.UserName(), core.HostName()
-	cfg.Timeline = &demo.Timeline{Out: a.Stdout, Style: a.Style, JSON: a.Format == render.FormatJSON}
-	cfg.Verdict = func(r demo.Result) {
-		if !render.IsTerminal(a.Stdout) || a.Format == render.FormatJSON {
-			_ = render.JSONLine(a.Stdout, r) // nobody is reading a closed stdout
-		}
+	cfg.Timeline = a.demoTimeline()
+	cfg.Verdict = func(r demo.Result) { a.demoVerdict(r) }
+	return demoError(demo.Run(ctx, cfg))
+}
+
+func (a *app) demoViewsCommand() *cobra.Command {
+	cmd := &cobra.Command{
+		Use: "views", Short: "Watch a PostgreSQL view stay correct while nodes are killed", Args: core.Exactly(),
+		Long: `Starts a temporary PostgreSQL server and three nodes, and creates a view of two
+tables. While the tables change, it kills the node that maintains the view and
+then the leader, each with SIGKILL. In the end it compares the view with
+PostgreSQL's answer to the query. The exit code is 1 if they differ.
+
+PostgreSQL 13 or newer must be installed; your own databases are not touched.
+The demo leaves nothing behind, except the nodes' data and the logs if it fails.
+If the output is not a terminal, its last line is the result as JSON.`,
+		Example: "  holdfast demo views\n  holdfast demo views --postgres-bin /usr/lib/postgresql/17/bin",
 	}
-	err := demo.Run(ctx, cfg)
+	bin := cmd.Flags().String("postgres-bin", "", "`directory` with initdb and postgres (default: the installed ones)")
+	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
+		result, err := demo.RunViews(ctx, a.demoTimeline(), *bin)
+		a.demoVerdict(result)
+		return demoError(err)
+	})
+	return cmd
+}
+
+func (a *app) demoTimeline() *demo.Timeline {
+	return &demo.Timeline{Out: a.Stdout, Style: a.Style, JSON: a.Format == render.FormatJSON}
+}
+
+// demoVerdict prints the result as JSON, unless a person is reading.
+func (a *app) demoVerdict(result any) {
+	if !render.IsTerminal(a.Stdout) || a.Format == render.FormatJSON {
+		_ = render.JSONLine(a.Stdout, result) // nobody is reading a closed stdout
+	}
+}
+
+func demoError(err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err
 	}

@@ -1,5 +1,5 @@
 // Package demo shows Holdfast at work. It starts a cluster, a Kafka broker and a word-counting job, kills processes in turn with
-// SIGKILL, and checks that every record was counted exactly once.
+// SIGKILL, and checks that every record was counted exactly once. A second demo does the same to a view in a temporary PostgreSQL.
 package demo
 
 import (
@@ -72,6 +72,9 @@ type demo struct {
 	stopSuper context.CancelFunc
 	stopWatch context.CancelFunc
 	result    Result
+	// storesFiles gives the nodes a checkpoint directory, which SQL jobs need.
+	storesFiles bool
+	nodeFlags   []string
 }
 
 // Run runs the demo and prints its verdict. By the time Run returns, all of the demo's processes have ended.
@@ -102,13 +105,17 @@ func Run(ctx context.Context, cfg Config) error {
 }
 
 func (d *demo) untilVerdict(ctx context.Context) error {
-	limited, cancel := context.WithTimeoutCause(ctx, runLimit, fmt.Errorf("the demo did not finish within %s", runLimit))
-	defer cancel()
-	for _, step := range []func(context.Context) error{
+	return runSteps(ctx, runLimit,
 		d.prepare, d.startCluster, d.startOperators, d.startTraffic,
 		d.killLeader, d.killLeader, d.killOperator, d.killHost,
-		d.drain, d.check,
-	} {
+		d.drain, d.check)
+}
+
+// runSteps runs the steps until one fails. Their context ends when runSteps returns.
+func runSteps(ctx context.Context, limit time.Duration, steps ...func(context.Context) error) error {
+	limited, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the demo did not finish within %s", limit))
+	defer cancel()
+	for _, step := range steps {
 		if err := step(limited); err != nil {
 			if ctx.Err() != nil {
 				return context.Canceled
@@ -122,15 +129,21 @@ func (d *demo) untilVerdict(ctx context.Context) error {
 	return nil
 }
 
-// `prepare` locates the programs and the directory, and starts the broker.
-func (d *demo) prepare(context.Context) (err error) {
+// `locate` finds the programs, and makes the directory.
+func (d *demo) locate() (err error) {
 	if d.holdfast, err = os.Executable(); err != nil {
 		return err
 	}
 	if d.server, err = procs.Find("holdfastd", "HOLDFASTD"); err != nil {
 		return err
 	}
-	if d.dir, err = d.makeDir(); err != nil {
+	d.dir, err = d.makeDir()
+	return err
+}
+
+// `prepare` locates the programs and the directory, and starts the broker.
+func (d *demo) prepare(context.Context) (err error) {
+	if err := d.locate(); err != nil {
 		return err
 	}
 	if d.broker, err = startBroker(); err != nil {
@@ -169,7 +182,8 @@ func (d *demo) startCluster(ctx context.Context) (err error) {
 	if d.cluster, err = nodes.Create(filepath.Join(d.dir, "cluster"), nodeCount, 0, ""); err != nil {
 		return err
 	}
-	d.cluster.Bound, d.cluster.NoCheckpointDir = true, true
+	d.cluster.Bound, d.cluster.NoCheckpointDir = true, !d.storesFiles
+	d.cluster.Flags = d.nodeFlags
 	if _, err = d.cluster.Start(d.server); err != nil {
 		return err
 	}

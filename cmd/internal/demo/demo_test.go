@@ -183,3 +183,23 @@ func TestMakeDir_AnotherRunsDirectoryIsRefused(t *testing.T) {
 		t.Fatalf("got %v", err)
 	}
 }
+
+func TestFindPostgres_PrefersTheFlagThenPathThenTheNewest(t *testing.T) {
+	top := t.TempDir()
+	for _, program := range []string{"15/initdb", "15/postgres", "16/initdb", "16/postgres", "17/initdb"} {
+		require.NoError(t, os.MkdirAll(filepath.Join(top, filepath.Dir(program)), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(top, program), nil, 0o755))
+	}
+	for _, c := range []struct{ given, path, installed, want string }{
+		{"", "/17", "/*", top + "/16"},
+		{"", "/15", "/*", top + "/15"},
+		{top + "/15", "/16", "/*", top + "/15"},
+		{top + "/17", "/16", "/*", "--postgres-bin must be"},
+		{"", "/17", "/none", "install version 13 or newer"},
+	} {
+		t.Setenv("PATH", top+c.path)
+		if got, err := findPostgres(c.given, []string{top + c.installed}); !strings.Contains(fmt.Sprint(got, err), c.want) {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}

@@ -38,6 +38,15 @@ func addresses(n, base int) (client, peer []string, err error) {
 	return client, peer, nil
 }
 
+// FreeAddress returns a loopback address whose port is currently free.
+func FreeAddress() (string, error) {
+	free, _, err := freeAddresses(1)
+	if err != nil {
+		return "", err
+	}
+	return free[0], nil
+}
+
 func freeAddresses(n int) (client, peer []string, err error) {
 	// Keep all listeners open until the last port is found, so that no port is chosen twice.
 	var held []net.Listener

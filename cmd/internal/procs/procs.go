@@ -21,6 +21,9 @@ type Spec struct {
 	Args []string
 	// Env is added to this process's environment, and overrides variables of the same name.
 	Env []string
+	// Dir is the working directory, and User the identity. By default both are the same as this process's.
+	Dir  string
+	User *syscall.Credential
 	// The caller must close Stdout and Stderr. A nil file means /dev/null.
 	Stdout, Stderr *os.File
 	// DieWithParent makes the kernel kill the child with SIGKILL if this process dies first. It has an effect only on Linux.
@@ -59,6 +62,7 @@ func (e Exit) String() string {
 // Start starts a process and reaps it when it ends.
 func Start(spec Spec) (*Process, error) {
 	cmd := exec.Command(spec.Path, spec.Args...)
+	cmd.Dir = spec.Dir
 	cmd.Env = append(os.Environ(), spec.Env...)
 	// Assign only non-nil files, because an interface that holds a nil *os.File is not nil.
 	if spec.Stdout != nil {
@@ -67,7 +71,7 @@ func Start(spec Spec) (*Process, error) {
 	if spec.Stderr != nil {
 		cmd.Stderr = spec.Stderr
 	}
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true, Credential: spec.User}
 	start := cmd.Start
 	if spec.DieWithParent {
 		start = func() error { return startBound(cmd) }

@@ -234,10 +234,13 @@ func runScript(name string) (string, error) {
 }
 
 // Program returns the path of a program of PostgreSQL or PgBouncer, such as psql.
-func (s *Server) Program(name string) string {
+func (s *Server) Program(name string) string { return filepath.Join(Programs(s.t), name) }
+
+// Programs returns the directory with the programs of PostgreSQL and PgBouncer.
+func Programs(t testing.TB) string {
 	dir, err := programs()
-	require.NoError(s.t, err)
-	return filepath.Join(dir, name)
+	require.NoError(t, err)
+	return dir
 }
 
 func portOf(address string) string { return address[strings.LastIndexByte(address, ':')+1:] }
