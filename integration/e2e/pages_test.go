@@ -21,6 +21,7 @@ import (
 //	bash           runs, in the order of the page, in one shell, with an empty home directory
 //	bash reader    is for the reader's own machines: it must parse, and holdfast must know its commands and flags
 //	text           right after bash: what that prints. The block is run again until it does; ... is anything
+//	sql            runs in a database, as sqlpages_test.go explains
 //	LANGUAGE FILE  goes to the end of FILE, for the commands after it
 //	LANGUAGE       is for reading
 //
@@ -39,8 +40,18 @@ func (b *block) commands() bool { return b.language == "bash" }
 // runs reports whether the block does something on this machine.
 func (b *block) runs() bool { return b.commands() && b.mark != "reader" }
 
+// compare returns an error if the page shows another output for the block.
+func (b *block) compare(out string) error {
+	if b.prints != "" && !matches(b.prints, out) {
+		return fmt.Errorf("it prints\n%s\nand the page has\n%s", out, b.prints)
+	}
+	return nil
+}
+
 var (
 	fence = regexp.MustCompile("^ *(```+)(.*)$")
+	// sqlLanguage matches the names under which SQL is highlighted.
+	sqlLanguage = regexp.MustCompile(`(?i)sql|^postgres`)
 	// indented is a command in a block that no fence says anything of.
 	indented = regexp.MustCompile(`^(?: {4,}|\t)(?:holdfastd?|make|go|python3?|pip|curl|kubectl) `)
 )
@@ -82,7 +93,7 @@ func readPage(t *testing.T, path string) []*block {
 
 // appendBlock adds a block; what the commands right before it print goes to them.
 func appendBlock(blocks []*block, b *block, right bool) []*block {
-	if last := len(blocks) - 1; right && b.language == "text" && last >= 0 && blocks[last].runs() && blocks[last].prints == "" {
+	if last := len(blocks) - 1; right && b.language == "text" && last >= 0 && (blocks[last].runs() || blocks[last].language == "sql") && blocks[last].prints == "" {
 		blocks[last].prints = b.text
 		return blocks
 	}
@@ -95,6 +106,10 @@ func (b *block) wrong() string {
 		return "the block says nothing of itself; write ```bash, ```bash reader, ```text or another language"
 	case slices.Contains([]string{"sh", "shell", "console", "shell-session", "zsh"}, b.language):
 		return "commands are ```bash"
+	case b.language != "sql" && sqlLanguage.MatchString(b.language):
+		return "SQL is ```sql, so that a test runs it"
+	case b.language == "sql" && b.mark != "" && b.mark != "superuser" && !b.isScript():
+		return fmt.Sprintf("sql is unmarked, or marked as superuser, script or FILE.sql, but not as %q", b.mark)
 	case b.commands() && b.mark != "" && b.mark != "reader":
 		return fmt.Sprintf("bash is run, or for the reader, not for %q", b.mark)
 	}

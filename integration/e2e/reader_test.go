@@ -2,7 +2,6 @@ package e2e
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
@@ -103,13 +102,10 @@ func (r *reader) run(b *block) {
 	began := time.Now()
 	harness.Until(r.t, "the commands of "+b.place, func() error {
 		out, err := r.shell(b.text)
-		switch {
-		case err != nil && b.prints == "":
+		if err != nil && b.prints == "" {
 			return harness.Stop("%s: %v\n%s", b.place, err, out)
-		case b.prints != "" && !matches(b.prints, out):
-			return fmt.Errorf("it prints\n%s\nand the page has\n%s", out, b.prints)
 		}
-		return nil
+		return b.compare(out)
 	})
 	r.t.Logf("%s: %s", b.place, time.Since(began).Round(time.Millisecond))
 }

@@ -52,7 +52,7 @@ var quickGroups = []group{
 	// Of each kind of failure and of each part, the scenario that finds most.
 	{
 		name: "e2e", tier: quick, packages: list("integration/e2e"), needs: list("programs", "kafka", "python"), env: list("HOLDFAST_TEST_KILLS=1"),
-		tests: "^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce|Pages_(Links|Tutorial).*|OurCommands)$",
+		tests: "^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce|Pages_(Links|NoSQL|Tutorial).*|OurCommands)$",
 	},
 	{
 		name: "integration", tier: quick, packages: list("integration", "integration/sources", "integration/sinks"), needs: list("postgres", "formats"),
@@ -105,6 +105,10 @@ var commitGroups = []group{
 	{
 		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_CommandsWork$", variant: true,
 		needs: cluster, inputs: list("README.md", "docs", "cmd", "integration/e2e/testdata"),
+	},
+	{
+		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_SQLWorks$", variant: true,
+		needs: list("programs", "kafka", "postgres"), inputs: list("README.md", "docs", "integration/e2e/testdata"),
 	},
 	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("python"), inputs: clientInputs},
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
