@@ -19,7 +19,7 @@ import (
 func (a *app) demoCommand() *cobra.Command {
 	cfg := demo.Config{}
 	cmd := &cobra.Command{
-		Use: "demo", GroupID: core.GroupStart, Short: "Watch a job count correctly while its processes are killed", Args: core.Exactly(),
+		Use: "demo [flags]", GroupID: core.GroupStart, Short: "Watch a job count correctly while its processes are killed", Args: core.Exactly(),
 		Long: `Starts an embedded Kafka broker, three nodes and a job that counts words; kills
 the leader twice, the operator process and the node that hosts it, each with
 SIGKILL and under traffic; then lets a separate process read the topic again and

@@ -11,11 +11,12 @@ import (
 )
 
 // usageTemplate renders the part of a command's help that follows the description. Global flags and exit codes are documented in
-// `holdfast help flags` instead.
+// `holdfast help flags` instead. If a command with subcommands also runs by itself, its Use has more than its name.
 const usageTemplate = `Usage:
-{{- if .HasAvailableSubCommands}}
-  {{.CommandPath}} COMMAND{{else}}
+{{- if or (not .HasAvailableSubCommands) (ne .Use .Name)}}
   {{.UseLine}}{{end}}
+{{- if .HasAvailableSubCommands}}
+  {{.CommandPath}} COMMAND{{end}}
 {{- if .HasExample}}
 
 Examples:
