@@ -31,11 +31,11 @@ by_turns() {
   make -s "$1" NEXMARK_ARGS="-journal $parts/turns.jsonl -report $parts/report.json ${*:2}"
 }
 
-# go_benchmarks TARGET [FLAGS...] - runs a target's benchmarks, except for the ones that already have a result. A warm-up always runs.
+# go_benchmarks TARGET [FLAGS...] - runs a target's benchmarks, except for the ones that already have a result.
 go_benchmarks() {
   local finished
   touch "$parts/benchmarks.txt"
-  finished=$(sed -nE '/warm-up/d; s|^(Benchmark[[:alnum:]/]+).* ns/op.*|\1\\b|p' "$parts/benchmarks.txt" | paste -sd'|')
+  finished=$(sed -nE 's|^(Benchmark[[:alnum:]/]+).* ns/op.*|\1\\b|p' "$parts/benchmarks.txt" | paste -sd'|')
   make -s build
   HOLDFAST_TEST_BIN=$PWD/bin make -s "$1" TEST_ARGS="-v -vet=off -skip='$finished' ${*:2}" | tee -a "$parts/benchmarks.txt"
 }
@@ -63,9 +63,8 @@ measure() {
     flink) by_turns bench-nexmark -steady 5s flink,go,java/headline/1500000 ;;
     # Pathway and Quix Streams take minutes for sessions.
     python) by_turns bench-nexmark -steady 5s -events 300000 python,python-sql,quix,bytewax,pathway/join,table python,bytewax/sessions ;;
-    # On the other queries, Flink is far slower on RocksDB than on the heap.
-    sql-asof) go_benchmarks bench-sql -bench=AsOfJoin -sql.lap=1100000 -sql.rocksdb=none ;;
-    sql-nexmark) go_benchmarks bench-sql -bench=Nexmark -sql.lap=240000 -sql.rocksdb=q3,q15,q17,q18 ;;
+    sql-asof) go_benchmarks bench-sql -bench=AsOfJoin ;;
+    sql-nexmark) go_benchmarks bench-sql "-bench='Agreement|Nexmark'" ;;
     connectors) by_turns bench-nexmark go,flink,psql/append/400000 go,flink/upsert,parquet/400000 go,flink/avro-nodes/4000000 ;;
     failover) at_once bin/holdfast bench failover --kills 30 ;;
     publish) at_once scripts/bench-kafka.sh publish --rounds 3 --duration 10s ;;

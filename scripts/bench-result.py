@@ -26,8 +26,7 @@ def benchmarks(output: str) -> dict[str, dict[str, float]]:
     """Returns the metrics in the output of `go test -bench`, by benchmark and unit."""
     found = {}
     for name, metrics in re.findall(r"^Benchmark(\S+?)(?:-\d+)?[ \t]+\d+[ \t]+\S+ ns/op(.*)", output, re.MULTILINE):
-        if "warm-up" not in name:
-            found[name] = {unit: float(value) for value, unit in re.findall(r"(\S+) (\S+)", metrics)}
+        found[name] = {unit: float(value) for value, unit in re.findall(r"(\S+) (\S+)", metrics)}
     if not found:
         sys.exit("expected results of benchmarks in the output of go test, found none")
     return found

@@ -24,6 +24,7 @@ NAMES = {
     "bytewax": "Bytewax",
     "pathway": "Pathway",
 }
+RACE_RATE = "events/core-s"
 BACKENDS = {"better": "better backend", "filesystem": "heap", "rocksdb": "`rocksdb`"}
 
 
@@ -291,26 +292,59 @@ def languages() -> str:
     return "\n\n".join([origin("languages"), markdown(["", "host killed: median (longest)", "idle", "restored"], rows)])
 
 
+def races(name: str) -> dict[str, tuple[dict[str, float], dict[str, float]]]:
+    """The metrics of Holdfast and of Flink for each query, in order. Results that only append must have equally many rows."""
+    turns = result(name)["benchmarks"]
+    paths = sorted((path.removesuffix("/flink") for path in turns if path.endswith("/flink")), key=lambda path: (len(path), path))
+    found = {path.split("/")[-1]: (turns[f"{path}/holdfast"], turns[f"{path}/flink"]) for path in paths}
+    for query, (ours, theirs) in found.items():
+        if ours.get("rows") != theirs.get("rows") and query != "q10":  # there, Flink's count includes the file sink's own messages
+            raise SystemExit(f"{query} of {name} has {ours.get('rows')} rows in Holdfast, and {theirs.get('rows')} in Flink")
+    return found
+
+
+def timed_laps(turn: dict[str, float]) -> list[float]:
+    return [rate for unit, rate in turn.items() if unit.startswith("lap-") and unit != "lap-1"]
+
+
+def race_ratios(name: str) -> dict[str, float]:
+    return {query: ours[RACE_RATE] / theirs[RACE_RATE] for query, (ours, theirs) in races(name).items()}
+
+
+def race_table(name: str) -> str:
+    """Each system's rate in thousands, with its slowest and fastest lap."""
+
+    def rate(turn: dict[str, float]) -> str:
+        laps = timed_laps(turn)
+        return f"{number(turn[RACE_RATE] / 1000)} ({number(min(laps) / 1000)} to {number(max(laps) / 1000)})"
+
+    each = race_ratios(name)
+    rows = [[query, rate(ours), rate(theirs), number(each[query])] for query, (ours, theirs) in races(name).items()]
+    return markdown(["query", "Holdfast", "Flink, heap", "ratio"], rows)
+
+
 def sql_asof() -> str:
     """An as-of join beside Flink's temporal join."""
-    m = benchmarks("sql-asof")["join"]
+    if races("sql-asof"):
+        return "\n\n".join([origin("sql-asof"), "The method is that of Nexmark.", race_table("sql-asof")])
+    m = benchmarks("sql-asof")["join"]  # a result that has only medians
     row = [*(number(m[system] / 1000) for system in ("holdfast", "hashmap")), number(m["ratio"])]
-    return "\n\n".join([origin("sql-asof"), markdown(["Holdfast", "Flink, heap", "ratio"], [row])])
+    method = f"This is the median of three laps of {number(m['events/lap'])} records after a warm-up, with a checkpoint every second."
+    return "\n\n".join([origin("sql-asof"), method, markdown(["Holdfast", "Flink, heap", "ratio"], [row])])
 
 
 def sql_nexmark() -> str:
     """Nexmark's queries beside Flink SQL."""
-    measured = queries("sql-nexmark")
-    each = [m["ratio"] for m in measured.values()]
+    each = race_ratios("sql-nexmark").values()
+    cautious = [ours[RACE_RATE] / max(timed_laps(theirs)) for ours, theirs in races("sql-nexmark").values()]
+    checked = benchmarks("sql-nexmark")["Agreement"]
     summary = (
         f"Holdfast runs at **{number(statistics.geometric_mean(each))} times** Flink's rate in the geometric mean, and the worst query at "
-        f"{number(min(each))} times. A lap has {number(measured['q0']['events/lap'])} events."
+        f"{number(min(each))} times.\nAgainst Flink's fastest lap of each query, these ratios are {number(statistics.geometric_mean(cautious))} "
+        f"and {number(min(cautious))}.\nIn a separate run over {number(checked['events'])} events, the two systems agree on all "
+        f"{checked['rows']:,.0f} rows of their results."
     )
-    rows = [
-        [query, *(number(m[system] / 1000) if system in m else "" for system in ("holdfast", "hashmap", "rocksdb")), number(m["ratio"])]
-        for query, m in measured.items()
-    ]
-    return "\n\n".join([origin("sql-nexmark"), summary, markdown(["query", "Holdfast", "Flink, heap", "Flink, RocksDB", "ratio"], rows)])
+    return "\n\n".join([origin("sql-nexmark"), summary, race_table("sql-nexmark")])
 
 
 def tpch() -> str:
@@ -398,8 +432,9 @@ def large_state_ratios() -> str:
 def headline() -> str:
     """The few figures of the README."""
     rows = flink_headline()
-    each = [m["ratio"] for m in queries("sql-nexmark").values()]
-    rows.append(["Nexmark's queries in SQL against a warm Flink SQL", mean_and_spread(each)])
+    each = list(race_ratios("sql-nexmark").values())
+    conditions = "5 million JSON events from Kafka, 10-second checkpoints, results dropped"
+    rows.append([f"Nexmark against a warm Flink SQL on the heap: {conditions}", mean_and_spread(each)])
     rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
     for system, how in PYTHON_SYSTEMS.items():
         peers = [against(result("python"), system, peer) for peer in PYTHON_PEERS]

@@ -21,6 +21,8 @@ public final class Script {
     private static final Map<String, String> SETTINGS = Map.of(
             // The process is stopped while another system has its turn.
             "heartbeat.timeout", "10 h",
+            "slot.idle.timeout", "10 h",
+            "resourcemanager.taskmanager-timeout", "10 h",
             "pekko.ask.timeout", "10 h",
             "classloader.check-leaked-classloader", "false",
             "metrics.reporter.counts.factory.class", RecordCounts.class.getName());
@@ -84,8 +86,8 @@ public final class Script {
     }
 
     private void cancel() throws Exception {
-        cluster.cancelJob(job).get();
-        cluster.requestJobResult(job).get();
+        cluster.cancelJob(job); // a job that has failed refuses, and its result says why
+        cluster.requestJobResult(job).get().getSerializedThrowable().ifPresent(Throwable::printStackTrace);
         System.gc(); // or the next job would pay for collecting this one's state
     }
 
