@@ -19,6 +19,8 @@ type aggregate struct {
 	times []int64
 	// `arguments` has the state of each call that keeps its arguments, and nil for the others.
 	arguments []*bag
+	// onlySums is set if no group ends, and no call keeps an argument.
+	onlySums bool
 	// `collects` is set if any call is a collection.
 	collects bool
 	// `owed` has the keys of the groups whose result has been retracted, and is computed again at the step. `stepping` is set during a step.
@@ -54,6 +56,7 @@ func newAggregate(n *node) (a *aggregate, err error) {
 	if a.groups, err = newGroups(n.chain, spec); err != nil {
 		return nil, err
 	}
+	a.onlySums = a.horizon == nil && !slices.ContainsFunc(a.groups.calls, func(c call) bool { return c.order != nil || c.Distinct || c.collects })
 	a.stored, err = n.chain.host.Values(n.index, groupsState)
 	return a, err
 }
@@ -84,6 +87,18 @@ func (a *aggregate) process(_ int, deltas []delta) error {
 		return nil
 	}
 	return a.flush()
+}
+
+// addAtOnce adds a row to a group that is in memory, if that is all the work. A retraction must not overtake its row, so it is never added.
+func (a *aggregate) addAtOnce(d *delta) (added bool) {
+	if !a.onlySums || d.weight < 0 {
+		return false
+	}
+	g := a.groups.byKey[string(d.key)]
+	if g != nil {
+		a.groups.add(g, d.row, d.weight)
+	}
+	return g != nil
 }
 
 // add adds a delta to its group. It sets the weight of a failed row to 0.

@@ -88,17 +88,22 @@ func (b *bag) replace(key []byte, old, e entry) {
 	}
 	b.node.added += uint64(len(old.field) + len(e.row))
 	b.replacePieces(key, old, e.row)
+	b.write(key, old, b.encode(old.field, &e))
+}
+
+// encode returns the data of a field, which is valid until the next call.
+func (b *bag) encode(field []byte, e *entry) []byte {
 	b.buffer = binary.AppendVarint(b.buffer[:0], e.count)
 	b.buffer = binary.AppendVarint(b.buffer, e.partners)
 	pieces := piecesOf(e.row)
-	if hasRow(old.field, e.row) {
+	if hasRow(field, e.row) {
 		pieces = inField
 	}
 	b.buffer = binary.AppendVarint(b.buffer, int64(pieces))
 	if pieces == 0 {
 		b.buffer = append(b.buffer, e.row...)
 	}
-	b.write(key, old, b.buffer)
+	return b.buffer
 }
 
 // write leaves an error with the chain, which returns it before the next checkpoint.

@@ -1,7 +1,6 @@
 package relational
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/binary"
 
@@ -49,15 +48,15 @@ func (b *blocks) put(key, data []byte) error {
 	return cmp.Or(b.state.Put(key, data), b.node.chain.pace(len(data)))
 }
 
-// take removes a block, and returns bytes that never change.
-func (b *blocks) take(key []byte) ([]byte, error) {
+// take removes a block, and appends it to dst.
+func (b *blocks) take(dst, key []byte) ([]byte, error) {
 	data, err := b.state.Get(key)
 	if data == nil {
 		return nil, cmp.Or(err, errMalformed)
 	}
-	data = bytes.Clone(data)
+	dst = append(dst, data...)
 	b.node.removed += uint64(len(data))
-	return data, cmp.Or(b.state.Put(key, nil), b.node.chain.pace(len(data)))
+	return dst, cmp.Or(b.state.Put(key, nil), b.node.chain.pace(len(data)))
 }
 
 func (b *blocks) header() (numbers []int64, _ error) {

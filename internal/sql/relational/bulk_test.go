@@ -48,7 +48,7 @@ func (f *family) remove(id string) {
 	f.send(tuple.Record{Op: tuple.Delete, Old: fields(id, "")})
 }
 
-// settle goes on changing rows until the result is released, and returns the number of held steps.
+// settle calls `change` and takes a checkpoint until no hold remains. It then checks the result, and returns the number of held checkpoints.
 func (f *family) settle(change func()) (steps int) {
 	for ; steps < 1000; steps++ {
 		change()
@@ -127,5 +127,33 @@ func TestBulk_RestoredRowsCountAsTheInputOfAJoin(t *testing.T) {
 		}
 		j.follow(boundary)
 		j.expect("200")
+	})
+}
+
+// Rule Q47. Inserts that skip their batch, sorted changes and moved keys all concern the same few rows.
+func TestBulk_ChangesOfOneKeyKeepTheirOrder(t *testing.T) {
+	random := rand.New(rand.NewPCG(3, 4))
+	runWith(t, relational.Options{Bulk: true}, familyQuery, func(j *testJob) {
+		f := &family{testJob: j, rows: map[string]string{}}
+		for _, changes := range []int{5, 2500, 5, 1500} {
+			for range changes {
+				id, s := fmt.Sprintf("%05d", random.IntN(300)), fmt.Sprintf("%05d", random.IntN(300))
+				switch kind := random.IntN(1000); {
+				case f.rows[id] == "":
+					f.rows[id] = s
+					f.send(tuple.Record{Op: tuple.Insert, New: fields(id, s)})
+				case kind < 200:
+					f.remove(id)
+				case kind < 203 && f.rows[s] == "":
+					delete(f.rows, id)
+					f.rows[s] = s
+					f.send(tuple.Record{Op: tuple.Upsert, Old: fields(id, ""), New: fields(s, s)})
+				default:
+					f.rows[id] = s
+					f.send(upsert(id, s))
+				}
+			}
+			f.settle(func() {})
+		}
 	})
 }

@@ -56,6 +56,8 @@ type Chain struct {
 	// `queues` is the result of queuingOperators. `queued` is the memory of all queues.
 	queues []bool
 	queued int
+	// `postponed` is the memory of the changes that tables have yet to sort.
+	postponed int
 	// `fatal` is the error of a failed write to a bag, or the refusal of memory.
 	fatal error
 	meter value.Meter
@@ -125,7 +127,7 @@ func (c *Chain) open(index int) (_ *node, err error) {
 	if n := c.find(index); n != nil {
 		return n, nil
 	}
-	n := &node{chain: c, index: index, spec: c.plan.GetOperators()[index], limits: noLimits}
+	n := &node{chain: c, index: index, spec: c.plan.GetOperators()[index], limits: noLimits, lendsRows: true}
 	c.nodes = append(c.nodes, n)
 	if err := c.useSession(n.spec.GetSession()); err != nil {
 		return nil, err
@@ -254,7 +256,7 @@ func (c *Chain) Bytes() (total int) {
 	for _, size := range c.buffers {
 		total += *size
 	}
-	return total + c.queued
+	return total + c.queued + c.postponed
 }
 
 // track registers the size of a buffer.

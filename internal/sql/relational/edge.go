@@ -2,6 +2,7 @@ package relational
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -68,6 +69,7 @@ func (n *node) connect(receiver, input int) (err error) {
 	n.edges = append(n.edges, e)
 	planned, panes := splitPanes(to, in.GetSteps())
 	e.planned = planned
+	n.lendsRows = n.lendsRows && (e.remote != nil || slices.ContainsFunc(planned, copiesRows))
 	if e.steps, err = c.compileSteps(planned); err != nil {
 		return err
 	}
@@ -152,10 +154,26 @@ func (e *edge) putFrom(first int, row value.Row, weight int64) error {
 		return e.combiner.add(key, row, weight)
 	case e.remote != nil:
 		return e.sendRow(key, row, weight)
-	case key != nil:
-		key = e.from.chain.bytes.clone(key)
 	}
-	return e.local.add(delta{row: row, weight: weight, key: key}, size)
+	return e.deliver(&delta{row: row, weight: weight, key: key}, size)
+}
+
+// deliver gives a row to a receiver in this chain. The row skips the batch if the receiver needs no state for it.
+func (e *edge) deliver(d *delta, size int) error {
+	to := e.local.to
+	if d.key == nil {
+		return e.local.add(*d, size)
+	}
+	if to.queue != nil && to.queue.lanes != nil && len(e.local.deltas) == 0 && size < wideRow {
+		to.in++
+		return to.queue.addAtOnce(e.local.side, d)
+	}
+	if a, ok := to.operator.(*aggregate); ok && a.addAtOnce(d) {
+		to.in++
+		return nil
+	}
+	d.key = to.chain.bytes.clone(d.key)
+	return e.local.add(*d, size)
 }
 
 func (e *edge) fail(cause error, weight int64) error {

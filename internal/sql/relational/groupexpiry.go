@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"bytes"
 	"cmp"
 
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -10,9 +11,9 @@ import (
 func (a *aggregate) admit(deltas []delta) ([]delta, error) {
 	a.times = a.times[:0]
 	a.expected = a.expected[:0]
-	admitted := deltas[:0]
-	for _, d := range deltas {
-		at, rows, err := a.timeOf(&d)
+	for i := range deltas {
+		d := &deltas[i]
+		at, rows, err := a.timeOf(d)
 		if err != nil {
 			return nil, err
 		}
@@ -20,13 +21,15 @@ func (a *aggregate) admit(deltas []delta) ([]delta, error) {
 			a.horizon.countLate(at, rows)
 			continue
 		}
-		admitted = append(admitted, d)
+		if len(a.times) < i {
+			deltas[len(a.times)] = *d
+		}
 		a.times = append(a.times, at)
-		if a.horizon.mayBeStored(at) {
+		if last := len(a.expected) - 1; a.horizon.mayBeStored(at) && (last < 0 || !bytes.Equal(a.expected[last].Key, d.key)) {
 			a.expected = append(a.expected, Ref{Key: d.key})
 		}
 	}
-	return admitted, nil
+	return deltas[:len(a.times)], nil
 }
 
 // timeOf returns the time of a delta's group, and the number of rows that the delta stands for.

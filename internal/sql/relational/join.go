@@ -2,26 +2,28 @@ package relational
 
 import (
 	"bytes"
-	"cmp"
+
+	"github.com/holdfast-io/holdfast/internal/sql/value"
 )
 
 // join keeps the rows of both sides under their keys. A row of an outer side is stored with the number of its partners.
 type join struct {
 	pairs
 	stored        [2]*bag
-	last          [2]*lastValue
 	entries       []entry
 	own, opposite []Ref
 	probe         probe
+	// `joined` is the current pair.
+	joined value.Row
 	// `visit` is `match`, bound once.
 	visit func(field, data []byte) (bool, error)
 }
 
-// probe is the row whose partners are being visited.
+// probe has the consecutive rows of one key whose partners are being visited.
 type probe struct {
-	delta
-	side     int
-	partners int64
+	side    int
+	deltas  []delta
+	entries []entry
 }
 
 func newJoin(n *node) (j *join, err error) {
@@ -36,79 +38,123 @@ func newJoin(n *node) (j *join, err error) {
 	if j.stored[right], err = n.bag(rightState); err != nil {
 		return nil, err
 	}
-	if n.chain.hasQueue(n.index) { // it sorts the rows by key
-		j.last = [2]*lastValue{j.stored[left].keepLast(), j.stored[right].keepLast()}
-	}
+	j.joined = make(value.Row, j.sides[left].GetWidth()+j.sides[right].GetWidth())
 	return j, nil
 }
 
 func (j *join) step(uint64) error { return nil }
 
 func (j *join) process(side int, deltas []delta) error {
-	j.entries = j.entries[:0]
-	j.own = j.own[:0]
-	j.opposite = j.opposite[:0]
-	for _, d := range deltas {
-		e := j.chain.entryOf(nil, d.row, d.weight)
-		j.entries = append(j.entries, e)
-		if d.key == nil {
-			continue
+	deltas = j.encode(deltas)
+	j.expect(side, deltas)
+	for from, to := 0, 1; from < len(deltas); from, to = to, to+1 {
+		for to < len(deltas) && bytes.Equal(deltas[to].key, deltas[from].key) {
+			to++
 		}
-		j.own = append(j.own, Ref{d.key, e.field})
-		if last := len(j.opposite) - 1; last < 0 || !bytes.Equal(j.opposite[last].Key, d.key) {
-			j.opposite = append(j.opposite, Ref{Key: d.key})
-		}
-	}
-	j.stored[side].Expect(j.own)
-	j.stored[1-side].Expect(j.opposite)
-	for i := 0; i < len(deltas); i++ {
-		// An update of a column that this join does not use must not visit the row's partners.
-		if e := j.entries[i:]; len(e) > 1 && e[0].count == -e[1].count && bytes.Equal(e[0].field, e[1].field) {
-			i++
-			continue
-		}
-		if err := j.apply(side, deltas[i], j.entries[i]); err != nil {
+		j.probe = probe{side, deltas[from:to], j.entries[from:to]}
+		if err := j.apply(); err != nil {
 			return err
 		}
 	}
 	j.probe = probe{}
-	return cmp.Or(j.last[left].store(), j.last[right].store())
+	clear(j.joined)
+	return nil
 }
 
-func (j *join) apply(side int, d delta, e entry) error {
-	if d.key == nil {
-		return j.emitUnmatched(side, d.row, d.weight)
+// encode sets j.entries, and returns their deltas. It drops the updates of columns that the join does not use.
+func (j *join) encode(deltas []delta) []delta {
+	j.entries = j.entries[:0]
+	for i := range deltas {
+		e := j.chain.entryOf(nil, deltas[i].row, deltas[i].weight)
+		n := len(j.entries)
+		if n > 0 && j.entries[n-1].count == -e.count && bytes.Equal(j.entries[n-1].field, e.field) {
+			j.entries = j.entries[:n-1]
+			continue
+		}
+		if n < i {
+			deltas[n] = deltas[i]
+		}
+		j.entries = append(j.entries, e)
 	}
-	j.probe = probe{side: side, delta: d}
-	if err := j.stored[1-side].Scan(d.key, j.visit); err != nil {
-		return err
-	}
-	e.partners = j.probe.partners
-	if _, err := j.stored[side].add(d.key, e); err != nil || e.partners > 0 {
-		return err
-	}
-	return j.emitUnmatched(side, d.row, d.weight)
+	return deltas[:len(j.entries)]
 }
 
-// match pairs the probe with a stored row of the other side.
+func (j *join) expect(side int, deltas []delta) {
+	j.own = j.own[:0]
+	j.opposite = j.opposite[:0]
+	for i := range deltas {
+		key := deltas[i].key
+		if key == nil {
+			continue
+		}
+		j.own = append(j.own, Ref{key, j.entries[i].field})
+		if i == 0 || !bytes.Equal(deltas[i-1].key, key) {
+			j.opposite = append(j.opposite, Ref{Key: key})
+		}
+	}
+	j.stored[side].Expect(j.own)
+	j.stored[1-side].Expect(j.opposite)
+}
+
+// apply joins and stores the rows of the probe.
+func (j *join) apply() error {
+	p := &j.probe
+	if key := p.deltas[0].key; key != nil {
+		if err := j.stored[1-p.side].Scan(key, j.visit); err != nil {
+			return err
+		}
+		if err := j.stored[p.side].addRun(key, p.entries); err != nil {
+			return err
+		}
+	}
+	for i := 0; i < len(p.deltas) && j.sides[p.side].GetOuter(); i++ {
+		if p.entries[i].partners > 0 {
+			continue
+		}
+		if err := j.emitUnmatched(p.side, p.deltas[i].row, p.deltas[i].weight); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// match pairs the rows of the probe with a stored row of the other side.
 func (j *join) match(field, data []byte) (more bool, _ error) {
 	p := &j.probe
-	other, err := j.stored[1-p.side].decode(p.key, field, data)
+	key := p.deltas[0].key
+	other, err := j.stored[1-p.side].decode(key, field, data)
 	if err != nil {
 		return false, err
 	}
-	if matches, err := j.emitPair(p.side, p.delta, other); !matches || err != nil {
-		return true, err
+	own, rest := j.halves(p.side, j.joined)
+	if _, err := value.DecodeRow(rest[:0], frozen(other.row)); err != nil {
+		return false, err
 	}
-	if j.sides[p.side].GetOuter() {
-		p.partners += other.count
+	var partners int64
+	for i := range p.deltas {
+		d := &p.deltas[i]
+		copy(own, d.row)
+		weight, err := j.weigh(j.joined, d.weight, &other)
+		if err != nil {
+			return false, err
+		}
+		if weight == 0 {
+			continue
+		}
+		if err := j.emitBorrowed(j.joined, weight); err != nil {
+			return false, err
+		}
+		partners += d.weight
+		if j.sides[p.side].GetOuter() {
+			p.entries[i].partners += other.count
+		}
 	}
-	return true, j.addPartners(1-p.side, p.key, other, p.weight)
+	return true, j.addPartners(1-p.side, key, other, partners)
 }
 
 // addPartners changes the partners of a stored row. A row of an outer side has nulls exactly while it has no partner.
 func (j *join) addPartners(side int, key []byte, old entry, partners int64) error {
-	if !j.sides[side].GetOuter() {
+	if !j.sides[side].GetOuter() || partners == 0 {
 		return nil
 	}
 	e := old

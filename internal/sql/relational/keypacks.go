@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"bytes"
 	"encoding/binary"
 	"slices"
 )
@@ -14,6 +15,9 @@ type keyPacks struct {
 	// `expected` has the announced reads of which `large` has not been told.
 	expected, ofLarge []Ref
 	scratch           pack
+	order             []int
+	// `keys` is `expected` without repeated keys.
+	keys []Ref
 }
 
 func isLarge(stored []byte) bool { return len(stored) > 0 && stored[0] == 0 }
@@ -21,7 +25,13 @@ func isLarge(stored []byte) bool { return len(stored) > 0 && stored[0] == 0 }
 // Expect implements layout.
 func (k *keyPacks) Expect(refs []Ref) {
 	k.expected = refs
-	k.packs.Expect(refs)
+	k.keys = k.keys[:0]
+	for i := range refs {
+		if i == 0 || !bytes.Equal(refs[i].Key, refs[i-1].Key) {
+			k.keys = append(k.keys, refs[i])
+		}
+	}
+	k.packs.Expect(k.keys)
 }
 
 // read returns the pack of a key, which is valid until the next call. If the key has a map, it announces the reads of maps.

@@ -92,6 +92,8 @@ type node struct {
 	spec     *planv1.Operator
 	session  *value.Session
 	edges    []*edge
+	// lendsRows is set if no edge keeps the slice of an emitted row.
+	lendsRows bool
 	// `queue` takes the input in place of the operator. It may be nil.
 	queue *queue
 	// queuedBefore counts the rows that an earlier attempt has left in that queue.
@@ -187,6 +189,15 @@ func (n *node) emitTo(relation int, row value.Row, weight int64) error {
 		}
 	}
 	return nil
+}
+
+// emitBorrowed emits a row whose slice the caller will reuse.
+func (n *node) emitBorrowed(row value.Row, weight int64) error {
+	if n.lendsRows {
+		return n.emit(row, weight)
+	}
+	n.chain.noteTexts(row.Size() - valueOverhead*len(row))
+	return n.emit(n.chain.values.clone(row), weight)
 }
 
 // emitEncoded emits a row from state.

@@ -35,14 +35,19 @@ func newPairs(n *node, final bool) (p pairs, err error) {
 
 // padded returns a joined row with the values of one side, and the part that the other side would fill.
 func (p *pairs) padded(side int, row value.Row) (joined, rest value.Row) {
-	n := int(p.sides[left].GetWidth())
-	joined = p.chain.values.take(n + int(p.sides[right].GetWidth()))
+	joined = p.chain.values.take(int(p.sides[left].GetWidth() + p.sides[right].GetWidth()))
+	own, rest := p.halves(side, joined)
+	copy(own, row)
+	return joined, rest
+}
+
+// halves returns the parts of a joined row that belong to one side and to the other.
+func (p *pairs) halves(side int, joined value.Row) (own, rest value.Row) {
+	n := p.sides[left].GetWidth()
 	if side == left {
-		copy(joined, row)
-		return joined, joined[n:]
+		return joined[:n:n], joined[n:]
 	}
-	copy(joined[n:], row)
-	return joined, joined[:n:n]
+	return joined[n:], joined[:n:n]
 }
 
 // emitUnmatched emits a row without a partner, if its side is outer.
@@ -56,31 +61,37 @@ func (p *pairs) emitUnmatched(side int, row value.Row, weight int64) error {
 
 // emitPair emits a row together with a stored row of the other side, and reports whether they match.
 func (p *pairs) emitPair(side int, d delta, other entry) (bool, error) {
-	if err := p.chain.pace(len(other.row)); err != nil {
-		return false, err
-	}
 	p.chain.noteTexts(len(other.row))
 	joined, rest := p.padded(side, d.row)
 	if _, err := value.DecodeRow(rest[:0], frozen(other.row)); err != nil {
 		return false, err
 	}
-	weight := d.weight * other.count
-	if weight/other.count != d.weight {
-		return false, fmt.Errorf("%w: %s has more rows than a bigint can count", ErrTooLarge, p.spec.GetUid())
+	weight, err := p.weigh(joined, d.weight, &other)
+	if weight == 0 || err != nil {
+		return false, err
+	}
+	return true, p.emit(joined, weight)
+}
+
+// weigh returns the weight of a pair, which is 0 unless its rows match.
+func (p *pairs) weigh(joined value.Row, own int64, other *entry) (int64, error) {
+	if err := p.chain.pace(len(other.row)); err != nil {
+		return 0, err
+	}
+	weight := own * other.count
+	if other.count != 1 && weight/other.count != own {
+		return 0, fmt.Errorf("%w: %s has more rows than a bigint can count", ErrTooLarge, p.spec.GetUid())
 	}
 	if p.condition != nil {
 		v, err := p.condition(joined)
 		if err != nil {
-			return false, p.failRow(joined, err, weight, p.final)
+			return 0, p.failRow(joined, err, weight, p.final)
 		}
 		if !v.Bool() {
-			return false, nil
+			return 0, nil
 		}
 	}
-	if err := p.count(weight); err != nil {
-		return false, err
-	}
-	return true, p.emit(joined, weight)
+	return weight, p.count(weight)
 }
 
 // maxPairsPerRow is the ratio of pairs to input up to which a join may have any size.

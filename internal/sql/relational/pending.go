@@ -34,6 +34,9 @@ func newPending(n *node, key []byte) (*pending, error) {
 }
 
 func (p *pending) add(entries []entry) error {
+	if len(p.entries)+len(entries) > cap(p.entries) { // append grows a large slice in small steps
+		p.entries = slices.Grow(p.entries, len(p.entries)+len(entries))
+	}
 	p.entries = append(p.entries, entries...)
 	for _, e := range entries {
 		p.size += entryOverhead + len(e.field) + len(e.row)

@@ -1,6 +1,7 @@
 package relational
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/binary"
 	"fmt"
@@ -16,7 +17,7 @@ import (
 
 const (
 	// An operator begins to queue once it has written queueAfterBytes of state since its last open step.
-	queueAfterBytes = 2 << 20
+	queueAfterBytes = 1 << 20
 	// After quietSteps held steps with little input, a queue is drained although the hold lasts.
 	quietSteps = 120
 	// drainTime is how long a step of a job's first plan may drain its queues.
@@ -25,6 +26,8 @@ const (
 	mostSortedBlocks = 64
 	// hashBits of the hash of each row's key are stored with the row.
 	hashBits = 20
+	// queuedHeadBytes is enough for the numbers that precede a queued row.
+	queuedHeadBytes = 20
 	// combinedKind marks a queued group of a sender. Any other kind is the side of a row.
 	combinedKind = 2
 )
@@ -48,7 +51,7 @@ type queue struct {
 	addedAtOpen   uint64
 	batches       [2]batch
 	keyOf         [2]keyFunc
-	key           []byte
+	key, lastKey  []byte
 	sorting       sorting
 }
 
@@ -130,11 +133,15 @@ func (q *queue) process(side int, deltas []delta) error {
 			return err
 		}
 	}
-	for _, d := range deltas {
-		if err := q.add(side, d); err != nil {
+	for i := range deltas {
+		if err := q.add(side, &deltas[i]); err != nil {
 			return err
 		}
 	}
+	return q.limitBuffers()
+}
+
+func (q *queue) limitBuffers() error {
 	if q.chain.queued > q.chain.host.BufferBytes()/2 {
 		return q.chain.largestQueue().storeBuffers()
 	}
@@ -150,19 +157,36 @@ func (c *Chain) largestQueue() (largest *queue) {
 	return largest
 }
 
-func (q *queue) add(side int, d delta) error {
+func (q *queue) add(side int, d *delta) error {
 	size := d.row.Size() + len(d.combined)
 	if d.key == nil { // it needs no state
-		return q.batches[side].add(d, size)
+		return q.batches[side].add(*d, size)
 	}
 	hash := xxhash.Sum64(d.key)
-	l := &q.lanes[keygroup.OfHash(hash, q.owned.Total)-q.owned.First]
+	l := q.laneOf(hash)
 	if size >= wideRow { // it must not overtake the rows of its key
 		if err := q.drainLane(l, func() bool { return true }); err != nil {
 			return err
 		}
-		return q.batches[side].add(d, size)
+		return q.batches[side].add(*d, size)
 	}
+	return q.append(l, hash, side, d)
+}
+
+// addAtOnce queues a narrow row with a key, and keeps neither.
+func (q *queue) addAtOnce(side int, d *delta) error {
+	hash, before := xxhash.Sum64(d.key), q.buffered
+	if err := q.append(q.laneOf(hash), hash, side, d); err != nil || q.buffered == before {
+		return err
+	}
+	return q.limitBuffers()
+}
+
+func (q *queue) laneOf(hash uint64) *lane {
+	return &q.lanes[keygroup.OfHash(hash, q.owned.Total)-q.owned.First]
+}
+
+func (q *queue) append(l *lane, hash uint64, side int, d *delta) error {
 	c := q.chain
 	if d.combined == nil {
 		c.encoded = value.AppendRow(c.encoded[:0], d.row)
@@ -170,13 +194,14 @@ func (q *queue) add(side int, d delta) error {
 		side = combinedKind
 		c.encoded = append(appendSized(c.encoded[:0], d.key), d.combined...)
 	}
-	buffer := binary.AppendVarint(binary.AppendVarint(l.buffer, int64(side)), d.weight)
+	size := len(c.encoded) + queuedHeadBytes
+	buffer := binary.AppendVarint(binary.AppendVarint(l.grown(size), int64(side)), d.weight)
 	buffer = binary.AppendVarint(buffer, int64(hash%(1<<hashBits)))
 	q.setBuffer(l, appendSized(buffer, c.encoded))
 	l.rows++
 	q.rows++
 	q.arrived++
-	if len(l.buffer) < blockBytes {
+	if len(l.buffer)+2*size < blockBytes {
 		return nil
 	}
 	return l.storeBuffer(l.key(l.last + 1))
@@ -294,47 +319,73 @@ func (q *queue) drain(mayPause bool) error {
 
 func (q *queue) drainLane(l *lane, continues func() bool) error {
 	for l.rows > 0 && continues() {
-		if err := q.load(l); err != nil {
+		sides, err := q.load(l)
+		if err != nil {
 			return err
 		}
-		rows := q.sorting.rows
-		l.rows -= int64(len(rows))
-		q.rows -= int64(len(rows))
-		for _, i := range q.sorting.byHash() {
-			if err := q.pass(&rows[i]); err != nil {
-				return err
-			}
+		first := q.firstSide(sides)
+		if err := q.passSide(first, sides[first]); err != nil {
+			return err
+		}
+		if err := q.passSide(1-first, sides[1-first]); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// load moves the next rows of a lane to q.sorting.
-func (q *queue) load(l *lane) error {
-	clear(q.sorting.rows)
-	q.sorting.rows = q.sorting.rows[:0]
+// load removes the next rows of a lane, and returns them by side. They are valid until the next call.
+func (q *queue) load(l *lane) (sides [2][]byte, err error) {
+	s := &q.sorting
+	s.loaded = s.loaded[:0]
 	count := min(1+q.chain.host.BufferBytes()/blockBytes/32, mostSortedBlocks)
 	for _, ref := range l.expect(l.taken+1, min(l.taken+int64(count), l.last)) {
-		block, err := l.take(ref.Key)
-		if err = cmp.Or(err, q.sorting.add(block)); err != nil {
-			return err
+		if s.loaded, err = l.take(s.loaded, ref.Key); err != nil {
+			return sides, err
 		}
 		l.taken++
 		l.changed = true
 	}
-	if l.taken < l.last {
+	if l.taken == l.last {
+		s.loaded = append(s.loaded, l.buffer...)
+		q.setBuffer(l, nil)
+	}
+	sides, err = s.byHash()
+	l.rows -= int64(len(s.places))
+	q.rows -= int64(len(s.places))
+	if l.taken == l.last && l.rows != 0 {
+		return sides, errMalformed
+	}
+	return sides, err
+}
+
+// firstSide returns the side whose rows should go first. An outer side goes last, so that its rows find their partners at once.
+// Otherwise the larger side goes last, so that its rows need not be read back.
+func (q *queue) firstSide(sides [2][]byte) int {
+	switch {
+	case joinSide(q.spec, left).GetOuter():
+		return right
+	case joinSide(q.spec, right).GetOuter() || len(sides[left]) < len(sides[right]):
+		return left
+	}
+	return right
+}
+
+// passSide passes rows on. If the lane has many, it ends their batch while their state is in the CPU's cache.
+func (q *queue) passSide(side int, rows []byte) error {
+	for d := (decoder{rest: rows}); len(d.rest) > 0; {
+		if err := q.pass(d.queuedRow()); err != nil {
+			return err
+		}
+	}
+	if len(q.sorting.places) < batchRows {
 		return nil
 	}
-	err := q.sorting.add(l.buffer)
-	q.setBuffer(l, nil)
-	if int64(len(q.sorting.rows)) != l.rows {
-		return errMalformed
-	}
-	return err
+	return q.batches[side].flush()
 }
 
 // pass gives a row to the operator. The two sides of a join may overtake each other.
-func (q *queue) pass(r *queuedRow) error {
+func (q *queue) pass(r queuedRow) error {
 	c := q.chain
 	if r.kind == combinedKind {
 		d := decoder{rest: c.bytes.clone(r.data)}
@@ -349,5 +400,8 @@ func (q *queue) pass(r *queuedRow) error {
 	if q.key, err = q.keyOf[r.kind](q.key[:0], row); err != nil {
 		return err
 	}
-	return q.batches[r.kind].add(delta{row: row, weight: r.weight, key: c.bytes.clone(q.key)}, row.Size())
+	if !bytes.Equal(q.key, q.lastKey) {
+		q.lastKey = c.bytes.clone(q.key)
+	}
+	return q.batches[r.kind].add(delta{row: row, weight: r.weight, key: q.lastKey}, row.Size())
 }

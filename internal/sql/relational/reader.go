@@ -96,11 +96,41 @@ func (r *reader) readTuple(record []byte) error {
 	if t.Table >= len(r.source.GetRelations()) { // the table is only watched
 		return nil
 	}
+	if t.Op == tuple.Insert && len(record) <= batchBytes/batchRows {
+		if to := r.tableForInserts(t.Table); to != nil {
+			return r.insert(to, t.New)
+		}
+	}
 	row, err := r.changeOf(t)
 	if err != nil {
 		return r.fail(err, 1, true)
 	}
 	return r.emitTo(t.Table, row, 1)
+}
+
+// tableForInserts returns the only reader of a relation if that is a table which can take an insert at once. Otherwise it returns nil.
+func (r *reader) tableForInserts(relation int) (to *table) {
+	for _, e := range r.edges {
+		if e.relation != relation {
+			continue
+		}
+		if to != nil || e.remote != nil || len(e.steps) > 0 || len(e.local.deltas) > 0 {
+			return nil
+		}
+		if to, _ = e.local.to.operator.(*table); to == nil || !to.takesInserts() {
+			return nil
+		}
+	}
+	return to
+}
+
+func (r *reader) insert(to *table, fields []tuple.Field) error {
+	row := r.chain.values.take(len(fields))
+	if err := r.parse(to.relation, fields, row); err != nil {
+		return r.fail(err, 1, true)
+	}
+	r.out++
+	return blame(to.spec.GetBuild(), to.insert(row))
 }
 
 func (r *reader) readStatus(t *tuple.Record) {
@@ -144,7 +174,9 @@ func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into val
 		case tuple.Null:
 			into[i] = value.Value{}
 		case tuple.Present:
-			if v, ok := value.ParseUsual(r.chain.session, column.GetType(), f.Text); ok {
+			if column.GetType().GetKind() == planv1.Kind_KIND_UUID && len(f.Text) == tuple.UUIDBytes {
+				into[i] = value.Text(r.chain.text(f.Text))
+			} else if v, ok := value.ParseUsual(r.chain.session, column.GetType(), f.Text); ok {
 				into[i] = v
 			} else if into[i], err = value.Parse(r.chain.session, column.GetType(), r.chain.text(f.Text)); err != nil {
 				return fmt.Errorf("column %s of %s: %w", column.GetName(), relation.GetName(), err)

@@ -88,8 +88,8 @@ func (t *table) address(field []byte) {
 	}
 }
 
-// step advances each replay by at least one row, and holds the readers that still lack rows.
-func (t *table) step(checkpoint uint64) error {
+// stepReplays advances each replay by at least one row, and holds the readers that still lack rows.
+func (t *table) stepReplays(checkpoint uint64) error {
 	if err := t.loadReplays(); err != nil {
 		return err
 	}

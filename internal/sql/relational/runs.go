@@ -80,7 +80,7 @@ func (r *runs) endRun() error {
 
 // dropBlock removes one block of runs that nobody will read.
 func (r *runs) dropBlock() error {
-	_, err := r.take(r.key(r.last))
+	_, err := r.take(nil, r.key(r.last))
 	r.last--
 	r.bounds = []int64{r.bounds[0], r.last}
 	if r.last == r.bounds[0] {
@@ -123,7 +123,7 @@ func (c *runCursor) advance() (more bool, err error) {
 			return false, nil
 		}
 		c.block++
-		if c.rest, err = c.blocks.take(c.blocks.key(c.block)); err != nil {
+		if c.rest, err = c.blocks.take(nil, c.blocks.key(c.block)); err != nil {
 			return false, err
 		}
 	}

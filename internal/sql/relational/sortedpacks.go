@@ -27,6 +27,9 @@ type sortedPacks struct {
 	highest        []byte
 	// `expected` has the announced reads whose packs have not been announced.
 	expected []Ref
+	// `ahead` is the rest of a closed page, from the name that was found last on. The next page has the name aheadEnd.
+	ahead    pack
+	aheadEnd []byte
 }
 
 // namedPack is a pack or a page in memory. The state lacks its changes while `changed` is set.
@@ -71,14 +74,22 @@ func (p *namedPack) remove(from Maps, key, field []byte) (emptied bool) {
 
 // floor returns the last field of a pack that is not greater than `most`, or nil. A nil `most` is after all fields.
 func (p pack) floor(most []byte) (found []byte) {
+	found, _ = p.fromFloor(most)
+	return found
+}
+
+// fromFloor is like `floor`, and also returns the part of the pack that begins with that field.
+func (p pack) fromFloor(most []byte) (found []byte, rest pack) {
 	for offset := 0; offset < len(p); {
 		field, _, next := p.at(offset)
 		if most != nil && bytes.Compare(field, most) > 0 {
 			break
 		}
-		found, offset = field, next
+		found = field
+		rest = p[offset:]
+		offset = next
 	}
-	return found
+	return found, rest
 }
 
 func newSortedPacks(n *node, name string, rest Maps) (s *sortedPacks, err error) {
@@ -131,6 +142,22 @@ func (s *sortedPacks) pageOf(field []byte) (page namedPack, err error) {
 	return page, err
 }
 
+// packName returns the name of a field's pack, or nil. It is fastest for rising fields.
+func (s *sortedPacks) packName(field []byte) (name []byte, _ error) {
+	if bytes.Compare(field, s.aheadEnd) < 0 {
+		if name, s.ahead = s.ahead.fromFloor(field); name != nil {
+			return name, nil
+		}
+	}
+	page, err := s.pageOf(field)
+	name, s.ahead = page.pack.fromFloor(field)
+	s.aheadEnd = nil
+	if i, found := slices.BinarySearchFunc(s.root, page.name, bytes.Compare); found && i+1 < len(s.root) {
+		s.aheadEnd = s.root[i+1]
+	}
+	return name, err
+}
+
 // locate returns the page and the pack of a field. They have no name if there are none.
 func (s *sortedPacks) locate(field []byte) (page, found namedPack, err error) {
 	if err = s.prepare(); err == nil {
@@ -162,11 +189,11 @@ func (s *sortedPacks) expectPacks() error {
 	}
 	s.pages.Expect(pages)
 	for _, r := range expected {
-		page, err := s.pageOf(r.Field)
+		name, err := s.packName(r.Field)
 		if err != nil {
 			return err
 		}
-		packs = appendNew(packs, sortedPacksKey, page.pack.floor(r.Field))
+		packs = appendNew(packs, sortedPacksKey, name)
 	}
 	s.packs.Expect(packs)
 	return nil
@@ -188,8 +215,12 @@ func (s *sortedPacks) Get(key, field []byte) ([]byte, error) {
 	if err := s.expectPacks(); err != nil {
 		return nil, err
 	}
-	_, found, err := s.locate(field)
-	return found.pack.find(field).data, err
+	name, err := s.packName(field)
+	if name == nil || err != nil {
+		return nil, err
+	}
+	found, err := s.packs.Get(sortedPacksKey, name)
+	return pack(found).find(field).data, err
 }
 
 // Scan implements layout. It has no order.
@@ -272,6 +303,7 @@ func (s *sortedPacks) remove(key, field []byte) error {
 	if err = cmp.Or(err, s.expectPacks()); err != nil {
 		return err
 	}
+	s.aheadEnd = nil
 	page, found, err := s.locate(field)
 	if bytes.Equal(page.name, s.tailPage.name) {
 		s.highest = nil

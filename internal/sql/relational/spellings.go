@@ -16,6 +16,10 @@ type spelling struct {
 
 func (s *spellings) add(row []byte, weight int64) {
 	all := *s
+	if len(all) == 1 && all[0].count != -weight && all[0].row == string(row) {
+		all[0].count += weight
+		return
+	}
 	i := 0
 	for i < len(all) && all[i].row < string(row) {
 		i++

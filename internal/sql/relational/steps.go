@@ -78,10 +78,7 @@ func picksOf(projection *planv1.Row) (picks []int, ok bool) {
 
 // pick returns a step that picks columns. Consecutive ones need no copy.
 func (c *Chain) pick(picks []int) step {
-	consecutive := len(picks) > 0
-	for i, column := range picks {
-		consecutive = consecutive && column == picks[0]+i
-	}
+	consecutive := areConsecutive(picks)
 	return func(row value.Row, weight int64) (value.Row, int64, error) {
 		if consecutive {
 			return slices.Clip(row[picks[0]:][:len(picks)]), weight, nil
@@ -92,4 +89,19 @@ func (c *Chain) pick(picks []int) step {
 		}
 		return picked, weight, nil
 	}
+}
+
+func areConsecutive(picks []int) bool {
+	for i, column := range picks {
+		if column != picks[0]+i {
+			return false
+		}
+	}
+	return len(picks) > 0
+}
+
+// copiesRows reports whether the rows that a step returns have slices of their own.
+func copiesRows(s *planv1.Step) bool {
+	picks, _ := picksOf(s.GetProject())
+	return s.GetProject() != nil && !areConsecutive(picks)
 }

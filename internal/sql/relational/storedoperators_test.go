@@ -238,10 +238,15 @@ func writeOperators(t *testing.T, folder string) {
 	for name, query := range storedQueries {
 		jobs[name] = storeJob(t, query)
 	}
+	writeJobs(t, filepath.Join(folder, operatorsFile), jobs)
+}
+
+func writeJobs(t *testing.T, path string, jobs map[string]storedJob) {
+	t.Helper()
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
-	require.NoError(t, errors.Join(json.NewEncoder(w).Encode(jobs), w.Close(), os.MkdirAll(folder, 0o755)))
-	require.NoError(t, os.WriteFile(filepath.Join(folder, operatorsFile), packed.Bytes(), 0o644))
+	require.NoError(t, errors.Join(json.NewEncoder(w).Encode(jobs), w.Close(), os.MkdirAll(filepath.Dir(path), 0o755)))
+	require.NoError(t, os.WriteFile(path, packed.Bytes(), 0o644))
 }
 
 func readOperators(t *testing.T, path string) (jobs map[string]storedJob) {

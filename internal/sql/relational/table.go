@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -65,6 +66,9 @@ type table struct {
 	unpacked Maps
 	expected []Ref
 	fields   [][]byte
+	// `sorts` is set if changes may wait in `postponed`.
+	sorts     bool
+	postponed sortedChanges
 	// `replays` has the unfinished replays. `cursors` is nil until they have been loaded.
 	replays []*replay
 	cursors Maps
@@ -77,10 +81,57 @@ func newTable(n *node) (*table, error) {
 		return nil, err
 	}
 	stored, err := n.bag(rowsState)
-	return &table{node: n, relation: relation, keyed: len(relation.GetKey()) > 0, stored: stored, unpacked: unpacked}, err
+	t := &table{node: n, relation: relation, keyed: len(relation.GetKey()) > 0, stored: stored, unpacked: unpacked}
+	t.sorts = n.chain.options.Bulk && t.keyed && Single(n.spec) && !slices.Contains(n.chain.roles.waits, true)
+	return t, err
 }
 
 func (t *table) process(_ int, deltas []delta) error {
+	if t.postpones(deltas) {
+		return t.postpone(deltas)
+	}
+	if err := t.applyPostponed(); err != nil {
+		return err
+	}
+	return t.applyAll(deltas)
+}
+
+// insert takes a narrow row with a new key. With sortedPacks that reads no state, and so needs no batch.
+func (t *table) insert(row value.Row) error {
+	c := t.chain
+	t.in++
+	c.encoded = columnsKey(c.encoded, t.relation.GetColumns(), t.relation.GetKey(), row)
+	end := len(c.encoded)
+	c.encoded = value.AppendRow(c.encoded, row)
+	field, size := c.encoded[:end:end], len(c.encoded)
+	t.added += uint64(size)
+	if err := t.stored.put(onlyKey, field, t.stored.encode(field, &entry{row: c.encoded[end:], count: 1}), false); err != nil {
+		return err
+	}
+	t.address(field)
+	if err := t.emit(row, 1); err != nil {
+		return err
+	}
+	return c.pace(size)
+}
+
+// takesInserts reports whether `insert` may be called. The first batch loads the replays.
+func (t *table) takesInserts() bool {
+	_, sorted := t.stored.layout.(*sortedPacks)
+	return sorted && t.sorts && t.in > 0 && len(t.postponed.starts) == 0
+}
+
+func (t *table) step(checkpoint uint64) error {
+	if err := t.applyPostponed(); err != nil {
+		return err
+	}
+	if packs, ok := t.stored.layout.(packedTable); ok {
+		packs.store()
+	}
+	return t.stepReplays(checkpoint)
+}
+
+func (t *table) applyAll(deltas []delta) error {
 	if err := t.loadReplays(); err != nil {
 		return err
 	}

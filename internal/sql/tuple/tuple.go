@@ -63,6 +63,9 @@ const SurrogateKey = "_holdfast_key"
 // WeightField is the field with the weight of a row, in a sink that gets changes.
 const WeightField = "_holdfast_weight"
 
+// UUIDBytes is the length of a binary uuid, which a source may send in place of the text. The records of sources are never stored.
+const UUIDBytes = 16
+
 // Presence says whether a field has a value.
 type Presence byte
 

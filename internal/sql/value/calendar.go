@@ -109,6 +109,9 @@ func ValidDay(year, month, day int64) bool {
 
 // AppendPadded appends a number that is not negative, with zeros before it up to a width.
 func AppendPadded(dst []byte, n int64, width int) []byte {
+	if width == 2 && uint64(n) < 100 {
+		return append(dst, '0'+byte(n/10), '0'+byte(n%10))
+	}
 	for ; width > 1 && n < powersOfTen[width-1]; width-- {
 		dst = append(dst, '0')
 	}
