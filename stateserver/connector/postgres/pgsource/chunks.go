@@ -29,11 +29,21 @@ type chunk struct {
 	// `unsettled` counts the rows that wait for those tables. `end` is the table's last key if the reading is to stop there, or nil.
 	unsettled int
 	end       []string
-	// `records` refer to `text`. Each row has the texts of its key in `keys`, each followed by a zero byte, up to its entry in keyEnds.
+	// `records` refer to `text`. `keys` has the values of all keys, between the offsets in keyEnds, of which the first is 0.
 	records    []record
 	text, keys []byte
 	keyEnds    []int
 	next       int
+}
+
+// keyOf returns the texts of a row's key.
+func (c *chunk) keyOf(row int) (texts []string) {
+	key := c.table.current.key
+	ends := c.keyEnds[row*len(key):]
+	for i := range key {
+		texts = append(texts, key[i].textOf(c.keys[ends[i]:ends[i+1]]))
+	}
+	return texts
 }
 
 // nextLimit returns how many rows to ask for, after `rows` rows had the given size.
@@ -101,7 +111,7 @@ func (r *reader) readChunk(ctx context.Context, t *followed) error {
 		return err
 	}
 	c := &r.chunk
-	*c = chunk{snapshot: seen, records: c.records[:0], text: c.text[:0], keys: c.keys[:0], keyEnds: c.keyEnds[:0]}
+	*c = chunk{snapshot: seen, records: c.records[:0], text: c.text[:0], keys: c.keys[:0], keyEnds: append(c.keyEnds[:0], 0)}
 	r.joins.beginChunk(seen)
 	if err := r.readRows(ctx, t); err != nil {
 		return err
@@ -156,7 +166,7 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 	encode := r.consumer.chunkEncoder(t)
 	returned, illegible := 0, ""
 	var refusal error
-	err := r.eachRow(ctx, t.table, rowQuery{sql, len(names), slices.Concat(t.Reading.Last, t.Reading.End)}, func(values [][]byte) {
+	err := r.eachRow(ctx, t.table, rowQuery{sql, len(names), slices.Concat(t.Reading.Last, t.Reading.End), l.formats(len(names))}, func(values [][]byte) {
 		returned++
 		if len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
 			return
@@ -165,16 +175,19 @@ func (r *reader) readRows(ctx context.Context, t *followed) error {
 			c.needs, c.unsettled = c.snapshot.End, c.unsettled+1
 		}
 		row.set(values)
-		illegible = cmp.Or(illegible, l.illegibleKey(row))
+		if l.unchecked {
+			illegible = cmp.Or(illegible, l.illegibleKey(row))
+		}
 		rec, err := encode(c.text, row)
 		if refusal == nil {
 			refusal = err
 		}
 		c.text, rec.text = rec.text, nil
-		for _, f := range l.key {
-			c.keys = append(append(c.keys, values[f.index]...), 0)
+		for i := range l.key {
+			c.keys = append(c.keys, values[l.key[i].index]...)
+			c.keyEnds = append(c.keyEnds, len(c.keys))
 		}
-		c.records, c.keyEnds = append(c.records, rec), append(c.keyEnds, len(c.keys))
+		c.records = append(c.records, rec)
 	})
 	if err != nil {
 		return inTable{err, t.Name}
@@ -201,11 +214,7 @@ func (r *reader) emitChunk(b *source.Batch, limit int) {
 		progress.Rows++
 	}
 	if c.next > 0 {
-		start := 0
-		if c.next > 1 {
-			start = c.keyEnds[c.next-2]
-		}
-		progress.Last = strings.Split(string(c.keys[start:c.keyEnds[c.next-1]-1]), "\x00")
+		progress.Last = c.keyOf(c.next - 1)
 	}
 	if c.end != nil {
 		progress.End, progress.NewEnd = c.end, true

@@ -64,6 +64,8 @@ type decoder struct {
 	seeksCommits, beganInside bool
 	// No transaction that commits at `stop` or later is begun, unless that is 0 (P17).
 	stop lsn
+	// inStream is set within a block of a transaction that is still open.
+	inStream bool
 	// `rests` is set while nothing is expected.
 	rests bool
 	// `gathers` may lengthen gatherWait.
@@ -103,6 +105,11 @@ func (d *decoder) reached(at lsn) error {
 
 // message implements listener.
 func (d *decoder) message(data []byte) error {
+	if len(data) > 0 {
+		if skipped, err := d.skipStreamed(pglogrepl.MessageType(data[0])); skipped || err != nil {
+			return err
+		}
+	}
 	m, err := parseMessage(data)
 	if err != nil {
 		return err

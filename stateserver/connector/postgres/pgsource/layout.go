@@ -68,6 +68,8 @@ type field struct {
 	required  bool
 	// `longest` is the length of a varchar in the plan of a SQL job, or 0.
 	longest int
+	// binaryUUID is set for a uuid that chunks may have in binary.
+	binaryUUID bool
 }
 
 func (f *field) absentIn(row tuple) bool {

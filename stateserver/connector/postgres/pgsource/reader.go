@@ -49,6 +49,8 @@ type reader struct {
 	diverged            *gap
 	// acceptsAll is set if the consumer accepts every gap by itself.
 	acceptsAll bool
+	// If mayStream is set, the slot streams open transactions until sawStreamedChange is set (P26).
+	mayStream, sawStreamedChange bool
 
 	// `polling` is held while the reader may use `db`.
 	polling sync.Mutex
@@ -162,6 +164,10 @@ func (r *reader) retry(err error) error {
 		r.lostAt = time.Now()
 	}
 	r.disconnect()
+	if errors.Is(err, errStreamedChange) {
+		r.sawStreamedChange = true
+		return nil
+	}
 	text, _ := r.explain(err)
 	if w, ok := errors.AsType[waiting](err); ok {
 		text = string(w)

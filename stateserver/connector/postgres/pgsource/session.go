@@ -60,6 +60,7 @@ func (c *config) dial(ctx context.Context) (*session, error) {
 		return nil, err
 	}
 	pc.RuntimeParams["tcp_user_timeout"] = sendLimit
+	pc.DialFunc = gathering(pc.DialFunc, serverPacket, gatherBytes/2, rowsPause)
 	if c.separate() { // it describes its tables anew with each change of a view
 		pc.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
 	}
@@ -124,9 +125,14 @@ func parameters(args []string) [][]byte {
 
 // `each` runs a query, and passes the text of each row's values to `take`. The values are valid until `take` returns.
 func (s *session) each(ctx context.Context, sql string, args []string, take func(values [][]byte)) error {
+	return s.eachRow(ctx, rowQuery{sql: sql, args: args}, take)
+}
+
+// eachRow is like `each`, with the formats of the query.
+func (s *session) eachRow(ctx context.Context, q rowQuery, take func(values [][]byte)) error {
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	result := s.pg.ExecParams(ctx, sql, parameters(args), nil, nil, nil)
+	result := s.pg.ExecParams(ctx, q.sql, parameters(q.args), nil, nil, q.formats)
 	for result.NextRow() {
 		take(result.Values())
 	}

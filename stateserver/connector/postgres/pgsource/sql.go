@@ -23,13 +23,15 @@ type sqlConsumer struct {
 	// of the premises that a lock has kept from being checked.
 	emitted             []pgrecompute.Status
 	outdated, unchecked map[int]string
+	// `considered` has the tables that have had their chance of a sorted scan.
+	considered map[string]bool
 }
 
 // newConsumer implements `rules`.
 func (c *sqlRules) newConsumer(r *reader) consumer {
 	r.acceptsAll = true
 	emitted := make([]pgrecompute.Status, len(c.spec.SQL.GetSource().GetRelations()))
-	return &sqlConsumer{reader: r, rules: c, emitted: emitted, outdated: map[int]string{}, unchecked: map[int]string{}}
+	return &sqlConsumer{reader: r, rules: c, emitted: emitted, outdated: map[int]string{}, unchecked: map[int]string{}, considered: map[string]bool{}}
 }
 
 // poll implements pacer.
@@ -88,7 +90,13 @@ func (r *sqlConsumer) readTable(ctx context.Context, t *followed) error {
 	if t.plan.watched {
 		return r.skipReading(ctx, t)
 	}
-	if len(t.Key) == 0 {
+	if len(t.Key) == 0 || r.scan.db != nil { // a scan may still be waiting for a snapshot that counts
+		return r.beginScan(ctx, t)
+	}
+	switch sorts, err := r.triesSortedScan(ctx, t); {
+	case err != nil:
+		return err
+	case sorts:
 		return r.beginScan(ctx, t)
 	}
 	return t.plan.blame(r.readChunk(ctx, t))

@@ -3,16 +3,19 @@ package pgsource
 import (
 	"bytes"
 	"context"
+	"encoding/hex"
 	"errors"
 	"hash/crc32"
 	"slices"
 	"unicode/utf8"
 
 	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
 // opClear is the operation of a TRUNCATE in a SQL job.
@@ -31,7 +34,8 @@ func (*sqlConsumer) newLayout(_ context.Context, t *table, columns []column) (*l
 		}
 		l.fields = append(l.fields, field{
 			column: c.Name, index: i, required: c.NotNull, longest: varcharLength(c.Type),
-			encode: func(dst, text []byte) []byte { return append(dst, text...) },
+			binaryUUID: columns[i].Type == pgtype.UUIDOID && c.Type.GetKind() == planv1.Kind_KIND_UUID,
+			encode:     func(dst, text []byte) []byte { return append(dst, text...) },
 		})
 	}
 	for _, name := range t.Key {
@@ -39,6 +43,25 @@ func (*sqlConsumer) newLayout(_ context.Context, t *table, columns []column) (*l
 	}
 	l.identified = true
 	return l, nil
+}
+
+// formats returns the formats in which a chunk should have its columns. The server is slow to print a uuid.
+func (l *layout) formats(columns int) []int16 {
+	formats := make([]int16, columns)
+	for _, f := range l.fields {
+		if f.binaryUUID {
+			formats[f.index] = pgtype.BinaryFormatCode
+		}
+	}
+	return formats
+}
+
+// textOf returns a value of a chunk as a text that the server can read.
+func (f *field) textOf(v []byte) string {
+	if f.binaryUUID && len(v) == sqltuple.UUIDBytes {
+		return hex.EncodeToString(v)
+	}
+	return string(v)
 }
 
 // sqlRecord appends a record of a SQL job to dst. Either row may be nil.

@@ -37,6 +37,8 @@ type rowQuery struct {
 	sql   string
 	width int
 	args  []string
+	// `formats` has the format of each column, or is nil for text. A proxy returns only text.
+	formats []int16
 }
 
 // asOwner creates a proxy, and returns the statement that gives the same texts as the query.
@@ -64,7 +66,7 @@ func (q rowQuery) asOwner(ctx context.Context, db *session, t *table) (string, e
 // eachRow is like session.each, in a transaction from beginForRows. An error may end that transaction.
 func (r *reader) eachRow(ctx context.Context, t *table, q rowQuery, take func(values [][]byte)) error {
 	if !r.readsAsOwner(t) {
-		return r.db.each(ctx, q.sql, q.args, take)
+		return r.db.eachRow(ctx, q, take)
 	}
 	call, err := q.asOwner(ctx, r.db, t)
 	if err != nil {

@@ -114,6 +114,11 @@ func (j *sqlJob) apply(r sqltuple.Record) {
 		clear(j.replica[r.Table])
 		j.clears++
 	case sqltuple.Insert:
+		for i, c := range j.relations[r.Table].Columns {
+			if id := r.New[i].Text; c.Type.Kind == planv1.Kind_KIND_UUID && len(id) == sqltuple.UUIDBytes {
+				r.New[i].Text = fmt.Appendf(nil, "%x-%x-%x-%x-%x", id[:4], id[4:6], id[6:8], id[8:10], id[10:])
+			}
+		}
 		j.put(r.Table, r.New, nil)
 	case sqltuple.Delete:
 		j.remove(r.Table, r.Old)

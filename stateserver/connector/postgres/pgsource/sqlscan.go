@@ -3,6 +3,8 @@ package pgsource
 import (
 	"context"
 	"fmt"
+	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -27,7 +29,7 @@ DO $$ BEGIN
 	END LOOP;
 END $$`
 
-// A scan reads a table without a key as one chunk, with one query on a connection of its own (P16). The slot waits meanwhile, and the
+// A scan reads a table as one chunk, with one query on a connection of its own (P16 and P25). The slot waits meanwhile, and the
 // reader's connection runs guardLoop.
 type scan struct {
 	db *session
@@ -36,6 +38,9 @@ type scan struct {
 	table *followed
 	// `proxied` is set if the query runs as the table's owner.
 	proxied bool
+	// lastKey has the key of the last emitted row, once hasKey is set.
+	lastKey [][]byte
+	hasKey  bool
 }
 
 // beginScan starts the query for all rows of a table, unless it gets no snapshot that counts.
@@ -62,15 +67,25 @@ func (r *sqlConsumer) beginScan(ctx context.Context, t *followed) (err error) {
 	}
 	_, names := t.current.blankRow()
 	sql, patience := fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), t.alone()), queryTimeout
+	formats := t.current.formats(len(names))
+	if len(t.Key) > 0 {
+		patience = time.Hour // it sorts all rows before it returns the first
+		sql = t.chunkQuery(strings.Join(names, ", "), t.Reading, math.MaxInt)
+		if err := s.db.exec(ctx, sortingPlan); err != nil {
+			return err
+		}
+	}
 	s.proxied = r.readsAsOwner(t.table)
 	if s.proxied {
 		patience = time.Hour // it reads all rows before it returns the first
+		formats = nil
 		if sql, err = (rowQuery{sql: sql, width: len(names)}).asOwner(ctx, s.db, t.table); err != nil {
 			return err
 		}
 	}
 	defer s.watch(ctx, patience)()
-	s.rows = s.db.pg.ExecParams(context.Background(), sql, nil, nil, nil, nil)
+	s.rows = s.db.pg.ExecParams(context.Background(), sql, parameters(slices.Concat(t.Reading.Last, t.Reading.End)), nil, nil, formats)
+	s.lastKey = make([][]byte, len(t.Key))
 	s.table = t
 	t.Reading.Snapshot = seen
 	r.state.Seen = max(r.state.Seen, seen.End)
@@ -105,6 +120,7 @@ func (s *scan) watch(ctx context.Context, patience time.Duration) (stop func()) 
 func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) error {
 	s := &r.scan
 	defer s.watch(ctx, queryTimeout)()
+	defer s.storeKey()
 	row, _ := s.table.current.blankRow()
 	encode := r.chunkEncoder(s.table)
 	for b.Len() < limit && b.Bytes() < batchBytes {
@@ -120,6 +136,7 @@ func (r *sqlConsumer) emitScan(ctx context.Context, b *source.Batch, limit int) 
 			return err
 		}
 		r.scratch = r.emit(b, rec)
+		s.noteKey(s.rows.Values())
 		s.table.Reading.Rows++
 	}
 	return nil
@@ -137,6 +154,7 @@ func (s *scan) finish(ctx context.Context) error {
 	if err := s.db.finish(ctx, s.table); err != nil {
 		return err
 	}
+	s.storeKey()
 	s.table.Reading.Whole = true
 	s.close()
 	return nil

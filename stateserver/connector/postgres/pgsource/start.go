@@ -68,6 +68,7 @@ func (r *reader) connect(ctx context.Context) (err error) {
 	}
 	if err == nil {
 		r.publications = f.publication.names
+		r.mayStream = r.spec.SQL != nil && f.server.Version >= firstStreamingVersion
 		err = r.follow(ctx, replication, f.slot, f.server.AnyStandby)
 	}
 	if err == nil && r.unreadTable() != nil {
@@ -293,6 +294,7 @@ func (r *reader) follow(ctx context.Context, replication *pgconn.PgConn, s slot,
 		return 0
 	}
 	changes := &stream{pg: replication, received: s.Confirmed, confirmed: s.Confirmed, committed: committed, abandoned: r.watch(r.db), mute: mute}
+	changes.streams = r.mayStream && !r.sawStreamedChange
 	if err := changes.start(ctx, r.slot(), r.publications, max(r.state.At.Last.Commit, s.Confirmed)); err != nil {
 		return err
 	}

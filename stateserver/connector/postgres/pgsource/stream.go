@@ -1,13 +1,11 @@
 package pgsource
 
 import (
-	"bufio"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -26,8 +24,6 @@ const (
 	// largestChange bounds a message of the slot. It is far above the size of a record, because the message also has the columns that
 	// the source leaves out (P9). A message must also fit into a quarter of the heap, or it would end each node that reads the slot.
 	largestChange = 256 << 20
-	// streamBuffer is the size of the buffer for messages. gatherPause lets that buffer fill.
-	streamBuffer, gatherPause = 256 << 10, time.Millisecond
 )
 
 // dialReplication opens a connection that speaks the replication protocol.
@@ -38,13 +34,7 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 	}
 	pc.RuntimeParams["replication"], pc.ValidateConnect = "database", nil
 	pc.MaxProtocolMessageBodyLen = int(min(largestChange, debug.SetMemoryLimit(-1)/4))
-	pc.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
-		conn, err := c.env.Dial(ctx, network, address)
-		if err != nil {
-			return nil, err
-		}
-		return bufferedConn{conn, bufio.NewReaderSize(&gatherer{Reader: conn}, streamBuffer)}, nil
-	}
+	pc.DialFunc = gathering(c.env.Dial, 1, serverPacket, changesPause)
 	pg, err := logIn(ctx, pc)
 	if hasCode(err, noPrivilege) {
 		return nil, needsUser("the user may not read the WAL; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())
@@ -63,30 +53,6 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 // only after half of that time, which must be less than silenceLimit.
 const limitTimeout = `SELECT set_config(name, least(nullif(setting::int, 0), 60000)::text, false) FROM pg_settings WHERE name = 'wal_sender_timeout'`
 
-// bufferedConn reads a socket through a buffer. It lies below TLS, which returns each small record by itself.
-type bufferedConn struct {
-	net.Conn
-	buffer *bufio.Reader
-}
-
-func (c bufferedConn) Read(p []byte) (int, error) { return c.buffer.Read(p) }
-
-// A gatherer pauses after it has drained its socket. The server sends each change by itself, and a system call for each would cost
-// more than the change.
-type gatherer struct {
-	io.Reader
-	drained bool
-}
-
-func (g *gatherer) Read(p []byte) (int, error) {
-	if g.drained {
-		time.Sleep(gatherPause) // the server sends each change by itself, and a read for each would cost more than decoding it
-	}
-	n, err := g.Reader.Read(p)
-	g.drained = n > 0 && n < 8<<10
-	return n, err
-}
-
 // stream is a connection on which the slot sends its changes.
 type stream struct {
 	// mu guards the fields below, which the goroutine for status updates uses too.
@@ -103,12 +69,17 @@ type stream struct {
 	stop      chan struct{}
 	// `mute` is set while the stream must confirm nothing (P18).
 	mute bool
+	// `streams` is set if the server may send large transactions before their commits (P26).
+	streams bool
 }
 
 // `start` asks for the changes of the transactions that commit at `from` or later.
 func (s *stream) start(ctx context.Context, slot string, publications []string, from lsn) error {
 	names := "publication_names '" + strings.ReplaceAll(strings.Join(publications, ","), "'", "''") + "'"
 	options := pglogrepl.StartReplicationOptions{Mode: pglogrepl.LogicalReplication, PluginArgs: []string{"proto_version '1'", names}}
+	if s.streams {
+		options.PluginArgs = []string{"proto_version '2'", "streaming 'on'", names}
+	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
 	if err := pglogrepl.StartReplication(ctx, s.pg, quote(slot), pglogrepl.LSN(from), options); err != nil {
