@@ -41,7 +41,7 @@ func (w *resultWriter) deleteChecked(ctx context.Context, g *group) error {
 
 func (w *resultWriter) insertChecked(ctx context.Context, g *group) error {
 	if !w.found.Triggers || w.rules {
-		return w.insert(ctx, g)
+		return w.insertFast(ctx, g)
 	}
 	n, err := w.send(ctx, g, w.insertInto(g))
 	if err == nil && n < int64(len(g.rows)) {

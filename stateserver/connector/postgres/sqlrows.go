@@ -113,11 +113,21 @@ func (w *resultWriter) flushWrites(ctx context.Context) error {
 	if err == nil && w.readsBack() && len(w.key) > 0 {
 		err = w.eachGroup(ctx, append(writes, w.inserts...), w.checkWritten)
 	}
-	w.decoder = &decoder{table: w.table} // with many results, kept buffers would add up
-	w.changes = w.newFolding()
-	w.inserts = nil
-	w.buffer = nil
+	w.release()
 	return w.blame(err)
+}
+
+// release forgets all rows. Only a writer that has had much of a chunk keeps its buffers, because those of many results would add up.
+func (w *resultWriter) release() {
+	if w.size() >= chunkBytes/4 {
+		w.decoder = &decoder{table: w.table, text: w.text[:0], cells: w.cells[:0]}
+		w.inserts = w.inserts[:0]
+	} else {
+		w.decoder = &decoder{table: w.table}
+		w.inserts = nil
+		w.buffer = nil
+	}
+	w.changes = w.newFolding()
 }
 
 // blame turns an error that a row may have caused into the sink's problem. That problem names no record, because none may be discarded.
