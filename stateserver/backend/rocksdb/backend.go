@@ -171,7 +171,7 @@ func (b *Backend) memTableSize() uint64 {
 // capped because a checkpoint flushes a memtable long before the memtable is full.
 func (s *State) baseLevel() int64 {
 	if s.fewChanges {
-		return int64(min(2*s.memTable, 1<<20))
+		return int64(min(2*s.memTable, 2<<20))
 	}
 	return int64(min(2*s.memTable, 16<<20))
 }

@@ -113,6 +113,9 @@ type cutSize struct {
 // costlySizeKept is how long a size that was costly to measure stands for later cuts.
 const costlySizeKept = 10 * time.Second
 
+// A state of more than largeStateBytes that has few changes keeps its size for largeSizeKept.
+const largeStateBytes, largeSizeKept = 256 << 20, 30 * time.Second
+
 // measureCut sets the size of a cut. That reads thousands of entries, so a state that has not changed keeps its size.
 func (s *State) measureCut(c *capture) error {
 	of := fmt.Append(nil, c.meta.Spans)
@@ -136,6 +139,9 @@ func (s *State) measureCut(c *capture) error {
 		if size.costly || s.fewChanges && size.bytes > 1<<20 {
 			measured.keptUntil = time.Now().Add(costlySizeKept)
 		}
+	}
+	if s.fewChanges && measured.bytes > largeStateBytes {
+		measured.keptUntil = time.Now().Add(largeSizeKept)
 	}
 	c.bytes, s.lastSize = measured.bytes, measured
 	return nil

@@ -238,6 +238,14 @@ func (l *lookup) isLarge(s *State) bool {
 
 // `emit` appends the rows to dst in the caller's order. `more` is false once dst is full.
 func (l *lookup) emit(dst *keyedstate.Values, from int) (more bool) {
+	size := 0
+	for i := range l.workers {
+		size += len(l.workers[i].values)
+	}
+	if dst.MaxBytes > 0 {
+		size = min(size, max(dst.MaxBytes-len(dst.Values), 0))
+	}
+	dst.Values = slices.Grow(dst.Values, size)
 	for _, r := range l.rows {
 		var value []byte
 		if r.worker != nil {
