@@ -24,6 +24,8 @@ const (
 	busyRate = 64 << 20
 	// usualPercent is Go's default for GOGC.
 	usualPercent = 100
+	// cachePercent is the value of GOGC for a heap above leastCacheHeap that is mostly cache.
+	cachePercent, leastCacheHeap = 60, 640 << 20
 	// leastForProgram is the memory below which a user's program keeps Go's own pace.
 	leastForProgram = 2 << 30
 )
@@ -63,7 +65,11 @@ func Pace(budget int64) {
 			}
 			live, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64()
 			garbage := busyGarbage(heap[2].Value.Uint64(), budget)
-			if next := gcPercent(garbage, live, float64(allocated-before)/took.Seconds()); next != percent {
+			next := gcPercent(garbage, live, float64(allocated-before)/took.Seconds())
+			if isMostlyCache(live, heap[2].Value.Uint64()) {
+				next = cachePercent
+			}
+			if next != percent {
 				percent = next
 				debug.SetGCPercent(percent)
 			}
@@ -73,6 +79,9 @@ func Pace(budget int64) {
 	}
 	adjust(usualPercent)
 }
+
+// isMostlyCache reports whether a heap is large, but has so few pointers that collecting it is cheap. Doubling such a heap only wastes memory.
+func isMostlyCache(live, scanned uint64) bool { return live > leastCacheHeap && scanned < live/4 }
 
 // busyGarbage returns how many bytes a busy process allocates between two collections, if so many bytes of its heap have pointers.
 func busyGarbage(scanned uint64, budget int64) uint64 {

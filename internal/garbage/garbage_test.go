@@ -32,3 +32,11 @@ func TestProgramBudget_SparesSmallContainers(t *testing.T) {
 		}
 	}
 }
+
+func TestIsMostlyCache_NeedsALargeHeapWithFewPointers(t *testing.T) {
+	for heap, want := range map[[2]uint64]bool{{1 << 30, 100 << 20}: true, {1 << 30, 512 << 20}: false, {100 << 20, 1 << 20}: false} {
+		if got := isMostlyCache(heap[0], heap[1]); got != want {
+			t.Errorf("isMostlyCache(%d, %d) = %t, want %t", heap[0], heap[1], got, want)
+		}
+	}
+}
