@@ -43,9 +43,13 @@ func newRig(t testing.TB) *rig {
 }
 
 func newRigWith(t testing.TB, options harness.Options, database ...string) *rig {
+	return newRigOn(t, options, postgrestest.StartLogical(t, append(database, "jit=off", "timezone=Europe/Berlin")...))
+}
+
+func newRigOn(t testing.TB, options harness.Options, db *postgrestest.Server) *rig {
 	options.KeepState = time.Hour
 	options.Env = []string{"HOLDFAST_SECRET_PG=" + postgrestest.Password}
-	r := &rig{t: t, cluster: harness.Processes(t, options), db: postgrestest.StartLogical(t, append(database, "jit=off", "timezone=Europe/Berlin")...)}
+	r := &rig{t: t, cluster: harness.Processes(t, options), db: db}
 	r.session.db = r.db
 	t.Cleanup(func() {
 		r.session.close()
