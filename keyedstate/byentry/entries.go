@@ -2,6 +2,7 @@ package byentry
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	"github.com/holdfast-io/holdfast/keyedstate"
@@ -34,6 +35,7 @@ func (s *State) Entries(stateID uint32, keyGroup int64, refs []EntryRef, dst *ke
 	if err != nil {
 		return err
 	}
+	dst.Values = slices.Grow(dst.Values, len(rows.Values))
 	whole := wholeMaps{store: s.store, stateID: stateID, keyGroup: keyGroup, nowMs: dst.NowMs, absent: map[string]bool{}}
 	for i, length := range rows.ValueLengths {
 		content := rows.Values[:length]

@@ -6,7 +6,7 @@
 // flow control.
 //
 // Unlike gRPC, the shortcut may take the values of output for an edge out of the sent message, and leave an empty buffer in their place.
-// A sender must therefore reuse only the buffer that the message has after the call.
+// A sender must therefore reuse only the buffer that the message has after the call, and must never change the sections of a flush.
 package shortcut
 
 import (
@@ -82,6 +82,10 @@ func (q *queue) clone(m proto.Message) proto.Message {
 		return m
 	}
 	worker, _ := m.(*holdfastv1.OperatorMessage)
+	if f := worker.GetFlush(); f != nil { // neither end changes its sections, but the sender may change its token
+		flush := &holdfastv1.Flush{FencingToken: f.FencingToken, Seq: f.Seq, Sections: f.Sections}
+		return &holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Flush{Flush: flush}}
+	}
 	output := worker.GetSinkOutput()
 	values := output.GetBatch().GetValues()
 	if output.GetEdgeId() == 0 || len(values) < leastBytes {

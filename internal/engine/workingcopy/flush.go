@@ -261,6 +261,9 @@ func (f *frameBuilder) addColumns(to sectionKey, op byte, key, value []byte) {
 		sec.Ops, sec.KeyLengths, sec.ValueLengths = make([]byte, 0, n), make([]uint32, 0, n), make([]uint32, 0, n)
 		sec.Keys, sec.Values = make([]byte, 0, n*len(key)), make([]byte, 0, n*len(value))
 	}
+	if size := len(sec.Values) + len(value); size > cap(sec.Values) && size > f.maxBytes/4 && !f.store.coPartitioned {
+		sec.Values = slices.Grow(sec.Values, max(f.maxBytes-f.frame.Bytes, 0))
+	}
 	sec.Ops = append(sec.Ops, op)
 	sec.KeyLengths = append(sec.KeyLengths, uint32(len(key)))
 	sec.Keys = append(sec.Keys, key...)
