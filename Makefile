@@ -308,8 +308,8 @@ bench-sql-serve: ## 100 served views, while they are created under pgbench and t
 	scripts/postgres-newest.sh go test ./integration/e2e/sql -v -run='^$$' -bench=Serve -benchtime=1x -timeout=1h -sql.views=100 $(TEST_ARGS)
 
 .PHONY: bench-sql-large
-bench-sql-large: postgres ## views of ten million orders beside a refresh, and beside pg_ivm if the server has it: half an hour
-	HOLDFAST_TEST_PATIENCE=30m go test ./integration/e2e/sql -v -run='^$$' -bench=LargeView -benchtime=1x -timeout=3h -sql.orders=10000000 $(TEST_ARGS)
+bench-sql-large: postgres ## views of ten million orders beside a refresh and any pg_ivm, and of 50 million on a small node: an hour, 25 GB of disk
+	HOLDFAST_TEST_PATIENCE=30m go test ./integration/e2e/sql -v -run='^$$' -bench='LargeView|SmallNode' -benchtime=1x -timeout=3h -sql.orders=10000000 $(TEST_ARGS)
 
 .PHONY: bench-sql
 bench-sql: postgres ## SQL's latency and growth, Nexmark beside Flink (FLINK_LIB), and TPC-H (TPCH_DIR) beside a refresh: an hour

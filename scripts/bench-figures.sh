@@ -5,7 +5,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
-suites=(flink python sql-nexmark sql-asof connectors failover publish recovery languages jobs sql sql-modes sql-serve tpch large-state)
+suites=(flink python sql-nexmark sql-asof connectors failover publish recovery languages jobs sql sql-large sql-small-node sql-modes sql-serve tpch large-state)
 commit=$(git rev-parse --short=8 HEAD)
 results=$PWD/build/figures/$commit
 
@@ -72,6 +72,8 @@ measure() {
     languages) go_benchmarks bench-languages ;;
     jobs) at_once bin/holdfast bench jobs --jobs 500 ;;
     sql) go_benchmarks bench-sql "-bench='Latency|Growth'" ;;
+    sql-large) go_benchmarks bench-sql-large -bench=LargeView ;;
+    sql-small-node) go_benchmarks bench-sql-large -bench=SmallNode ;;
     sql-serve) go_benchmarks bench-sql-serve ;;
     sql-modes) go_benchmarks bench-sql-modes ;;
     # These include the best and the worst queries of a run of all.

@@ -323,6 +323,85 @@ def race_table(name: str) -> str:
     return markdown(["query", "Holdfast", "Flink, heap", "ratio"], rows)
 
 
+def large_rounds(case: str, system: str, metric: str) -> list[float]:
+    """A metric of BenchmarkLargeView in each round. The list is empty if the system was not measured."""
+    measured = result("sql-large")["benchmarks"]
+    return [m[metric] for name, m in sorted(measured.items()) if re.fullmatch(f"LargeView/{case}/round./{system}", name)]
+
+
+def large_ratio(case: str, metric: str, system: str = "holdfast") -> str:
+    """A system's metric, divided by that of the turn with a materialized view in the same round."""
+    ratios = [own / plain for own, plain in zip(large_rounds(case, system, metric), large_rounds(case, "refresh", metric), strict=True)]
+    return f"{number(statistics.median(ratios))} ({number(min(ratios))} to {number(max(ratios))})"
+
+
+def large_median(case: str, metric: str, system: str = "holdfast") -> float:
+    return statistics.median(large_rounds(case, system, metric))
+
+
+def large_column(case: str) -> dict[str, str]:
+    """The figures of one case, by the titles of their rows."""
+    column = {
+        "orders": number(large_median(case, "orders")),
+        "one refresh: CPU": cell(large_median(case, "first-cpu-s", "refresh"), "s"),
+        "first result: time": cell(large_median(case, "first-s"), "s"),
+        "first result: CPU": cell(large_median(case, "first-cpu-s"), "s"),
+        "first result: CPU, in refreshes": large_ratio(case, "first-cpu-s"),
+        "four writers: transactions a second": number(large_median(case, "writes/s")),
+        "four writers: share of their rate without a view": large_ratio(case, "writes/s"),
+        "four writers: lag at their end": cell(large_median(case, "writes-lag-s"), "s"),
+        "updating a tenth: CPU, against no view": large_ratio(case, "tenth-cpu-s"),
+        "updating a tenth: lag": cell(large_median(case, "tenth-lag-s"), "s"),
+        "peak memory": cell(large_median(case, "peak-MiB") / 1024, "GiB"),
+        "disk, with checkpoints": cell(large_median(case, "disk-MiB") / 1024, "GiB"),
+    }
+    if large_rounds(case, "pg_ivm", "orders"):
+        column["pg_ivm's first result: CPU, in refreshes"] = large_ratio(case, "first-cpu-s", "pg_ivm")
+        column["pg_ivm's four writers: share of their rate"] = large_ratio(case, "writes/s", "pg_ivm")
+        column["pg_ivm's update of a tenth: CPU, against no view"] = large_ratio(case, "tenth-cpu-s", "pg_ivm")
+    return column
+
+
+def sql_large() -> str:
+    """Views of large tables beside a refresh."""
+    columns = [large_column(case) for case in ("small", "ten", "total", "wide")]
+    rows = [[title, *(column[title] for column in columns)] for title in columns[0]]
+    return "\n\n".join([origin("sql-large"), markdown(["", "`total`", "ten totals", "`total`", "`wide`"], rows)])
+
+
+def sql_small_node() -> str:
+    """A view whose state is far larger than its node's memory."""
+    m = benchmarks("sql-small-node")["SmallNode"]
+    summary = (
+        f"The first result over {number(m['orders'])} orders takes {number(m['first-s'] / 60)} minutes. After a minute of {number(m['writes/s'])} "
+        f"transactions a second, the view is current within {number(m['writes-lag-s'])} s.\nThe node's memory peaks at {number(m['peak-MiB'])} MiB, "
+        f"and its state and checkpoints take {number(m['disk-MiB'] / 1024)} GiB of disk."
+    )
+    return "\n\n".join([origin("sql-small-node"), summary])
+
+
+def views_headline() -> list[list[str]]:
+    """The README's rows on views."""
+    tpch_mean = statistics.geometric_mean(m["first/refresh"] for m in queries("tpch").values())
+    lag = cell(large_median("total", "writes-lag-s"), "s")
+    return [
+        [
+            f"`revenue` in a script, over {number(large_median('total', 'orders'))} orders with `uuid` keys: its first result",
+            f"{large_ratio('total', 'first-cpu-s')} times the CPU of one `REFRESH`",
+        ],
+        [
+            "that view under four writers, on the same cores",
+            f"{lag} behind at {number(large_median('total', 'writes/s'))} transactions a second, which is "
+            f"{large_ratio('total', 'writes/s')} of their rate without it",
+        ],
+        [
+            "that view after one update of a tenth of its orders",
+            f"{cell(large_median('total', 'tenth-lag-s'), 's')} behind, whereas a refresh takes {cell(large_median('total', 'first-s', 'refresh'), 's')}",
+        ],
+        ["the first results of eight TPC-H queries, at scale 0.1", f"{number(tpch_mean)} times the CPU of one `REFRESH`, in the geometric mean"],
+    ]
+
+
 def sql_asof() -> str:
     """An as-of join beside Flink's temporal join."""
     if races("sql-asof"):
@@ -435,6 +514,11 @@ def headline() -> str:
     each = list(race_ratios("sql-nexmark").values())
     conditions = "5 million JSON events from Kafka, 10-second checkpoints, results dropped"
     rows.append([f"Nexmark against a warm Flink SQL on the heap: {conditions}", mean_and_spread(each)])
+
+
+    rows = views_headline() + flink_headline()
+    each = [m["ratio"] for m in queries("sql-nexmark").values()]
+    rows.append(["Nexmark's queries in SQL against a warm Flink SQL", mean_and_spread(each)])
     rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
     for system, how in PYTHON_SYSTEMS.items():
         peers = [against(result("python"), system, peer) for peer in PYTHON_PEERS]
@@ -458,6 +542,8 @@ def main() -> None:
             "flink": flink(),
             "python": python(),
             "sql": sql(),
+            "sql-large": sql_large(),
+            "sql-small-node": sql_small_node(),
             "sql-serve": sql_serve(),
             "sql-modes": sql_modes(),
             "sql-nexmark": sql_nexmark(),
