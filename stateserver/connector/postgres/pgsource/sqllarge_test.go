@@ -45,9 +45,13 @@ func TestSQL_ASortedScanContinuesAfterItsLastKey(t *testing.T) {
 func TestSQL_ChunksTakeOverFromASortThatFails(t *testing.T) {
 	db := postgrestest.StartLogical(t)
 	j := newSQLJob(t, db, scatteredTable, "orders")
+	j.exec("UPDATE orders SET line = rpad(line, 600, 'x')")
 	db.Query(t, `RESET ROLE; UPDATE pg_class SET reltuples = 1e6 WHERE relname = 'orders';
-		ALTER ROLE app SET work_mem = '64kB'; ALTER ROLE app SET temp_file_limit = 0`)
+		ALTER ROLE app SET work_mem = '64kB'; ALTER ROLE app SET temp_file_limit = '1MB'; ALTER ROLE app SET random_page_cost = 0.01`)
 	j.awaitHeld("temp_file_limit")
+	if len(j.consumer().considered) == 0 {
+		t.Fatal("another query has failed before the scan")
+	}
 	j.settle()
 }
 
