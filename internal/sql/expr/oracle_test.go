@@ -122,6 +122,8 @@ func (d *database) compare(t *testing.T, tr trial, want answer) (string, error) 
 			return "", fmt.Errorf("MayFail is false, but: %w", err)
 		case err != nil || i == len(want.rows):
 			return d.compareFailure(t, tr, i, err, want)
+		case d.print(e.Type, v) != want.rows[i] && d.wrapsToTime(tr, i):
+			return wrappedAround, nil
 		case d.print(e.Type, v) != want.rows[i]:
 			return "", fmt.Errorf("got %.200q, want %.200q for%s", d.print(e.Type, v), want.rows[i], d.inputs(tr, i))
 		case v.IsNull() && expr.NotNull(e, func(column int) bool { return !row[column].IsNull() }):
@@ -244,6 +246,11 @@ var junctions = regexp.MustCompile(`(?i) (and|or|in|any|all) |row\(|\) ([=<>!]+|
 // wrapsAround reports whether an error is an overflow of time, for which older versions of PostgreSQL may return nonsense.
 func (d *database) wrapsAround(err error) bool {
 	return err != nil && d.version < 17 && (err.Error() == value.ErrIntervalRange.Error() || err.Error() == value.ErrTimestampRange.Error())
+}
+
+// wrapsToTime reports whether the longest interval may be cast to a time, which older versions of PostgreSQL turn into 28 hours if it is negative.
+func (d *database) wrapsToTime(tr trial, row int) bool {
+	return d.version < 17 && strings.Contains(tr.sql, "AS time without") && strings.Contains(tr.sql+d.inputs(tr, row), "2562047788:")
 }
 
 // foldsAway reports whether a constant lets Holdfast skip a part of the expression. PostgreSQL folds fewer constants.
