@@ -77,7 +77,8 @@ def machines(results: dict[str, Any]) -> str:
         raise SystemExit(f"docs/figures has results of different machines: {'; '.join(sorted(described))}")
     loads = [r["machine"]["load"] for r in results.values() if "load" in r["machine"]]
     commits = " and ".join(sorted({r["commit"] for r in results.values()}))
-    return f"Machine: {described.pop()}; load average before the runs up to {max(loads):.1f}. Measured at {commits}."
+    load = f"; load average before the runs up to {max(loads):.1f}" if loads else ""
+    return f"Machine: {described.pop()}{load}. Measured at {commits}."
 
 
 def origin(name: str) -> str:
@@ -387,7 +388,7 @@ def views_headline() -> list[list[str]]:
     return [
         [
             f"`revenue` in a script, over {number(large_median('total', 'orders'))} orders with `uuid` keys: its first result",
-            f"{large_ratio('total', 'first-cpu-s')} times the CPU of one `REFRESH`",
+            f"{large_ratio('total', 'first-cpu-s')} times the CPU of one `REFRESH`, before its state is compacted",
         ],
         [
             "that view under four writers, on the same cores",
@@ -510,15 +511,10 @@ def large_state_ratios() -> str:
 
 def headline() -> str:
     """The few figures of the README."""
-    rows = flink_headline()
+    rows = views_headline() + flink_headline()
     each = list(race_ratios("sql-nexmark").values())
     conditions = "5 million JSON events from Kafka, 10-second checkpoints, results dropped"
     rows.append([f"Nexmark against a warm Flink SQL on the heap: {conditions}", mean_and_spread(each)])
-
-
-    rows = views_headline() + flink_headline()
-    each = [m["ratio"] for m in queries("sql-nexmark").values()]
-    rows.append(["Nexmark's queries in SQL against a warm Flink SQL", mean_and_spread(each)])
     rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
     for system, how in PYTHON_SYSTEMS.items():
         peers = [against(result("python"), system, peer) for peer in PYTHON_PEERS]
