@@ -134,7 +134,9 @@ func TestAssumptions(t *testing.T) {
 	}
 	for name, m := range all {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if !strings.Contains(m.change, "CREATE CAST") { // a cast belongs to no schema, so it would also suspend the delegated calls of other cases
+				t.Parallel()
+			}
 			if version < 15 && strings.Contains(m.setUp, "security_invoker") {
 				t.Skip("security_invoker needs PostgreSQL 15")
 			}
