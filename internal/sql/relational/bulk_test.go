@@ -157,3 +157,23 @@ func TestBulk_ChangesOfOneKeyKeepTheirOrder(t *testing.T) {
 		}
 	})
 }
+
+// Rule Q45. The versions of a row meet in the gate's buffer, in its runs and in its map, with partial and with complete fields.
+func TestBulk_AHeldResultKeepsTheLastRowOfEachKey(t *testing.T) {
+	random := rand.New(rand.NewPCG(7, 8))
+	runWith(t, relational.Options{Bulk: true}, "CREATE MATERIALIZED VIEW v AS SELECT id, s FROM t", func(j *testJob) {
+		rows := map[string]string{}
+		for range 2 {
+			for _, changes := range []int{1500, 1, 40, 1500, 1} {
+				for range changes {
+					id, s := fmt.Sprint(1000+random.IntN(1500)), strings.Repeat("x", 1+40*random.IntN(4))
+					rows[id] = id + "|" + s
+					j.follow(upsert(id, s))
+				}
+				j.checkpoint("the source is")
+			}
+			j.follow(boundary)
+			j.expect(slices.Sorted(maps.Values(rows))...)
+		}
+	})
+}

@@ -80,3 +80,14 @@ func TestInstructions_PostponeChanges(t *testing.T) {
 func TestInstructions_JoinRowsOfOneKey(t *testing.T) {
 	countFlood(t, relational.Options{}, tuple.Insert)
 }
+
+func TestInstructions_JoinEvents(t *testing.T) {
+	countStatement(t, oneChain{}, relational.Options{Bulk: true}, bid,
+		"INSERT INTO dropped SELECT a.price, a.url || b.url FROM bids a JOIN bids b ON a.auction = b.price AND a.at <> b.at")
+}
+
+func TestInstructions_HoldKeyedRows(t *testing.T) {
+	countStatement(t, bulkChain{}, relational.Options{Bulk: true}, func(i int) []byte {
+		return (&tuple.Record{Op: tuple.Insert, New: fields(fmt.Sprint(100_000+i), fmt.Sprintf("%0100d", i))}).Append(nil)
+	}, "CREATE MATERIALIZED VIEW v AS SELECT id, s FROM t")
+}

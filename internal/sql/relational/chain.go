@@ -27,7 +27,7 @@ type Options struct {
 	DeadLetter func(operator int, row value.Row, cause error) error
 	// Database answers a whole batch, or returns the error that ends the attempt. It may be nil if the plan delegates nothing.
 	Database func(*catalog.Batch) error
-	// Bulk allows the layouts for large inputs (rules Q43 to Q45). Once it has been set for a state, it must stay set.
+	// Bulk allows the layouts for large inputs (rules Q43 to Q45, and Q121). Once it has been set for a state, it must stay set.
 	Bulk bool
 	// HasOlderNodes reports whether the job may run on nodes of release 0.4.0. It may be nil.
 	HasOlderNodes func() bool

@@ -33,7 +33,7 @@ func shortKey(key []byte) []byte {
 // rowField appends what identifies an encoded row to the start of its field. The last byte is the row's length, or stands for a hash.
 func rowField(prefix, row []byte) []byte {
 	if len(row) > maxInlineBytes {
-		return append(appendHash(prefix, row), maxInlineBytes+1)
+		return append(appendHash(prefix, row), hashMark)
 	}
 	return append(append(prefix, row...), byte(len(row)))
 }
@@ -41,8 +41,11 @@ func rowField(prefix, row []byte) []byte {
 // prefixOf returns the prefix of a field from rowField.
 func prefixOf(field []byte) []byte {
 	last := len(field) - 1
-	if field[last] > maxInlineBytes {
+	switch field[last] {
+	case hashMark:
 		return field[:last-hashBytes]
+	case partialMark:
+		return field[:last]
 	}
 	return field[:last-int(field[last])]
 }

@@ -8,6 +8,9 @@ const (
 	maxKeyBytes = 128
 	// maxInlineBytes is the length up to which a field has its row, and not the row's hash. Rows compress, and hashes do not.
 	maxInlineBytes = 64
+	// The last byte of a field is the length of the row in it, or says that it ends with the row's hash, that it lacks its end so far
+	// (rule Q45), or that its entry is a chunk (rule Q121).
+	hashMark, partialMark, chunkMark = 65, 66, 67
 	// maxSortBytes is the length at which a sort key is cut off in a field. The nodes keep only short fields in order.
 	maxSortBytes = 512
 	// pieceBytes is the size above which a row is stored in pieces, because the nodes limit the size of a field.

@@ -15,6 +15,12 @@ func TestFormat_HasTheReleasedNumbers(t *testing.T) {
 	}
 }
 
+func TestFormat_HasTheReleasedMarks(t *testing.T) {
+	if got, want := []int{hashMark, partialMark, chunkMark}, []int{65, 66, 67}; !slices.Equal(got, want) {
+		t.Errorf("fields end with %v, but release 0.5.0 has stored them with %v", got, want)
+	}
+}
+
 func TestFormat_ThePlanNamesTheLayoutOfATop(t *testing.T) {
 	for limit, layout := range map[uint64]planv1.TopLayout{3: planv1.TopLayout_TOP_LAYOUT_SORTED, 40: planv1.TopLayout_TOP_LAYOUT_SHORT} {
 		top := &planv1.Top{Ranking: planv1.Ranking_RANKING_ROW_NUMBER, Limit: &limit, Layout: layout}

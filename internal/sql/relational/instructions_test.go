@@ -38,13 +38,17 @@ func bid(i int) []byte {
 
 // countQuery checks what a record costs in a query.
 func countQuery(t *testing.T, record func(int) []byte, query string) {
+	countStatement(t, oneChain{}, relational.Options{}, record, "INSERT INTO dropped "+query)
+}
+
+func countStatement(t *testing.T, host relational.Host, options relational.Options, record func(int) []byte, statement string) {
 	script, err := plan.Compile(t.Context(), plan.Request{
-		Text: declarations + measuredTables + "INSERT INTO dropped " + query, Database: map[string]string{"url": "shop"}, Catalog: shop{},
+		Text: declarations + measuredTables + statement, Database: map[string]string{"url": "shop"}, Catalog: shop{},
 	})
 	require.NoError(t, err)
 	var batch [2][]byte
 	instructions.Check(t, len(batch), func(m *instructions.Meter) {
-		chain, err := relational.NewChain(script.Plan, 0, oneChain{}, relational.Options{})
+		chain, err := relational.NewChain(script.Plan, 0, host, options)
 		require.NoError(t, err)
 		for first := 0; m.More(); first += len(batch) {
 			for i := range batch {

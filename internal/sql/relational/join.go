@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"cmp"
 
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 )
@@ -9,7 +10,9 @@ import (
 // join keeps the rows of both sides under their keys. A row of an outer side is stored with the number of its partners.
 type join struct {
 	pairs
-	stored        [2]*bag
+	stored [2]*bag
+	// An element of `events` is nil unless its side stores new rows in chunks.
+	events        [2]*chunks
 	entries       []entry
 	own, opposite []Ref
 	probe         probe
@@ -21,8 +24,9 @@ type join struct {
 
 // probe has the consecutive rows of one key whose partners are being visited.
 type probe struct {
-	side    int
-	deltas  []delta
+	side   int
+	deltas []delta
+	// `entries` is nil for events.
 	entries []entry
 }
 
@@ -38,20 +42,26 @@ func newJoin(n *node) (j *join, err error) {
 	if j.stored[right], err = n.bag(rightState); err != nil {
 		return nil, err
 	}
+	j.events = [2]*chunks{newChunks(j.stored[left], left), newChunks(j.stored[right], right)}
 	j.joined = make(value.Row, j.sides[left].GetWidth()+j.sides[right].GetWidth())
 	return j, nil
 }
 
-func (j *join) step(uint64) error { return nil }
+func (j *join) step(uint64) error { return cmp.Or(j.events[left].store(), j.events[right].store()) }
 
 func (j *join) process(side int, deltas []delta) error {
-	deltas = j.encode(deltas)
+	if j.events[side] == nil {
+		deltas = j.encode(deltas)
+	}
 	j.expect(side, deltas)
 	for from, to := 0, 1; from < len(deltas); from, to = to, to+1 {
 		for to < len(deltas) && bytes.Equal(deltas[to].key, deltas[from].key) {
 			to++
 		}
-		j.probe = probe{side, deltas[from:to], j.entries[from:to]}
+		j.probe = probe{side: side, deltas: deltas[from:to]}
+		if j.events[side] == nil {
+			j.probe.entries = j.entries[from:to]
+		}
 		if err := j.apply(); err != nil {
 			return err
 		}
@@ -87,7 +97,9 @@ func (j *join) expect(side int, deltas []delta) {
 		if key == nil {
 			continue
 		}
-		j.own = append(j.own, Ref{key, j.entries[i].field})
+		if j.events[side] == nil {
+			j.own = append(j.own, Ref{key, j.entries[i].field})
+		}
 		if i == 0 || !bytes.Equal(deltas[i-1].key, key) {
 			j.opposite = append(j.opposite, Ref{Key: key})
 		}
@@ -103,7 +115,10 @@ func (j *join) apply() error {
 		if err := j.stored[1-p.side].Scan(key, j.visit); err != nil {
 			return err
 		}
-		if err := j.stored[p.side].addRun(key, p.entries); err != nil {
+		if err := j.matchChunk(j.events[1-p.side].unstored(key)); err != nil {
+			return err
+		}
+		if err := j.store(key); err != nil {
 			return err
 		}
 	}
@@ -118,38 +133,68 @@ func (j *join) apply() error {
 	return nil
 }
 
-// match pairs the rows of the probe with a stored row of the other side.
-func (j *join) match(field, data []byte) (more bool, _ error) {
+func (j *join) store(key []byte) error {
 	p := &j.probe
-	key := p.deltas[0].key
-	other, err := j.stored[1-p.side].decode(key, field, data)
-	if err != nil {
-		return false, err
+	if events := j.events[p.side]; events != nil {
+		return events.add(key, p.deltas)
 	}
+	return j.stored[p.side].addRun(key, p.entries)
+}
+
+// match pairs the rows of the probe with a stored entry of the other side.
+func (j *join) match(field, data []byte) (more bool, _ error) {
+	other, err := j.stored[1-j.probe.side].decode(j.probe.deltas[0].key, field, data)
+	switch {
+	case err != nil:
+		return false, err
+	case field[len(field)-1] == chunkMark:
+		return true, j.matchChunk(other.row)
+	}
+	return true, j.matchRow(&other)
+}
+
+func (j *join) matchChunk(chunk []byte) error {
+	for d := (decoder{rest: chunk}); len(d.rest) > 0; {
+		other := entry{count: d.int(), row: d.sized()}
+		if d.err != nil {
+			return d.err
+		}
+		if len(chunk) > maxPackBytes { // a pair in a batch would keep all of it alive
+			other.row = j.chain.bytes.clone(other.row)
+		}
+		if err := j.matchRow(&other); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (j *join) matchRow(other *entry) error {
+	p := &j.probe
 	own, rest := j.halves(p.side, j.joined)
 	if _, err := value.DecodeRow(rest[:0], frozen(other.row)); err != nil {
-		return false, err
+		return err
 	}
 	var partners int64
 	for i := range p.deltas {
 		d := &p.deltas[i]
 		copy(own, d.row)
-		weight, err := j.weigh(j.joined, d.weight, &other)
+		weight, err := j.weigh(j.joined, d.weight, other)
 		if err != nil {
-			return false, err
+			return err
 		}
 		if weight == 0 {
 			continue
 		}
 		if err := j.emitBorrowed(j.joined, weight); err != nil {
-			return false, err
+			return err
 		}
 		partners += d.weight
 		if j.sides[p.side].GetOuter() {
 			p.entries[i].partners += other.count
 		}
 	}
-	return true, j.addPartners(1-p.side, key, other, partners)
+	return j.addPartners(1-p.side, p.deltas[0].key, *other, partners)
 }
 
 // addPartners changes the partners of a stored row. A row of an outer side has nulls exactly while it has no partner.

@@ -50,12 +50,18 @@ func (p *pending) add(entries []entry) error {
 // take empties the buffer, and returns the sum of each field in order.
 func (p *pending) take() []entry {
 	sums := make([]entry, 0, len(p.entries))
-	for _, place := range keysort.Order(new(keysort.Room), len(p.entries), func(i uint32) []byte { return p.entries[i].field }, nil) {
-		e := p.entries[place.Index]
-		if last := len(sums) - 1; last >= 0 && bytes.Equal(sums[last].field, e.field) {
+	key := func(i uint32) []byte { return p.entries[i].field }
+	var tie func(i, j uint32) int
+	if len(p.entries) > 0 && p.entries[0].isPartial() { // then all are, until a tie completes them
+		key = func(i uint32) []byte { return prefixOf(p.entries[i].field) }
+		tie = func(i, j uint32) int { return compareFields(&p.entries[i], &p.entries[j]) }
+	}
+	for _, place := range keysort.Order(new(keysort.Room), len(p.entries), key, tie) {
+		e := &p.entries[place.Index]
+		if last := len(sums) - 1; last >= 0 && compareFields(&sums[last], e) == 0 {
 			sums[last].count += e.count
 		} else {
-			sums = append(sums, e)
+			sums = append(sums, *e)
 		}
 	}
 	p.entries = nil
@@ -91,8 +97,9 @@ func (p *pending) store() error {
 	}
 	for entries := range slices.Chunk(rest, batchRows) {
 		expected := make([]Ref, len(entries))
-		for i, e := range entries {
-			expected[i] = Ref{p.key, e.field}
+		for i := range entries {
+			entries[i].complete()
+			expected[i] = Ref{p.key, entries[i].field}
 		}
 		p.stored.Expect(expected)
 		for _, e := range entries {
@@ -174,7 +181,7 @@ func (p *pending) scan(key []byte, visit visitor) error {
 	}
 	err = p.stored.scan(key, func(e entry) (bool, error) {
 		p.stored.remove(key, e)
-		if err := merged.visitBefore(e.field, visit); err != nil {
+		if err := merged.visitBefore(&e, visit); err != nil {
 			return false, err
 		}
 		return true, merged.visitSum(e, visit)

@@ -98,7 +98,7 @@ func (r *result) entryOf(d delta) (entry, error) {
 		return r.chain.sorted(r.GetOrder(), r.formerRows.widen(d.row), d.weight)
 	}
 	r.scratch = columnsKey(r.scratch, r.GetColumns(), r.GetKey(), row)
-	return r.chain.entryOf(r.scratch, row, d.weight), nil
+	return r.chain.partialEntryOf(r.scratch, row, d.weight), nil
 }
 
 // countKeys counts the rows of each key.

@@ -1,7 +1,6 @@
 package relational
 
 import (
-	"bytes"
 	"cmp"
 	"container/heap"
 	"encoding/binary"
@@ -137,10 +136,12 @@ func (c *runCursor) advance() (more bool, err error) {
 type merger []*runCursor
 
 // visitBefore visits the sums of the fields before `end` that are not zero. A nil `end` is after all fields.
-func (m *merger) visitBefore(end []byte, visit visitor) error {
-	for len(*m) > 0 && (end == nil || bytes.Compare((*m)[0].field, end) < 0) {
+func (m *merger) visitBefore(end *entry, visit visitor) error {
+	for len(*m) > 0 && (end == nil || compareFields(&(*m)[0].entry, end) < 0) {
 		e := (*m)[0].entry
-		e.count = 0
+		if err := m.advance(); err != nil {
+			return err
+		}
 		if err := m.visitSum(e, visit); err != nil {
 			return err
 		}
@@ -148,17 +149,25 @@ func (m *merger) visitBefore(end []byte, visit visitor) error {
 	return nil
 }
 
+// advance removes the first entry.
+func (m *merger) advance() error {
+	switch more, err := (*m)[0].advance(); {
+	case err != nil:
+		return err
+	case more:
+		heap.Fix(m, 0)
+	default:
+		heap.Pop(m)
+	}
+	return nil
+}
+
 // visitSum adds the runs' entries with the field of e to e, and visits the sum unless it is zero. No run may have an earlier field.
 func (m *merger) visitSum(e entry, visit visitor) (err error) {
-	for len(*m) > 0 && bytes.Equal((*m)[0].field, e.field) {
+	for len(*m) > 0 && compareFields(&(*m)[0].entry, &e) == 0 {
 		e.count += (*m)[0].count
-		switch more, err := (*m)[0].advance(); {
-		case err != nil:
+		if err := m.advance(); err != nil {
 			return err
-		case more:
-			heap.Fix(m, 0)
-		default:
-			heap.Pop(m)
 		}
 	}
 	if e.count != 0 {
@@ -168,7 +177,7 @@ func (m *merger) visitSum(e entry, visit visitor) (err error) {
 }
 
 func (m *merger) Len() int           { return len(*m) }
-func (m *merger) Less(i, j int) bool { return bytes.Compare((*m)[i].field, (*m)[j].field) < 0 }
+func (m *merger) Less(i, j int) bool { return compareFields(&(*m)[i].entry, &(*m)[j].entry) < 0 }
 func (m *merger) Swap(i, j int)      { (*m)[i], (*m)[j] = (*m)[j], (*m)[i] }
 func (m *merger) Push(c any)         { *m = append(*m, c.(*runCursor)) }
 

@@ -40,42 +40,80 @@ func (j *testJob) finishBulk() {
 	j.checkpoint("")
 }
 
-// Rules Q43 to Q45. The state is that of a job in the middle of its initial snapshot.
-func TestStored_ALoadContinues(t *testing.T) {
+// A bulkCase has the input of a job before and after its state is stored. `begin` reports whether that state has the layouts of the case.
+type bulkCase struct {
+	query  string
+	begin  func(*testJob) bool
+	finish func(*testJob)
+}
+
+var bulkCases = map[string]bulkCase{
+	"load":       {storedBulkQuery, (*testJob).beginBulk, (*testJob).finishBulk},
+	"keyed runs": {"SELECT id, s FROM named", (*testJob).beginBulk, (*testJob).finishBulk},
+	"chunks":     {"SELECT c.at, length(c.s || a.s) FROM clicks c JOIN a USING (k)", (*testJob).beginChunks, (*testJob).finishChunks},
+}
+
+// beginBulk stops in the middle of the initial snapshot. The gate stores runs only if the seed gives it little memory.
+func (j *testJob) beginBulk() bool {
+	j.pointAll(1)
+	j.pointAll(7)
+	j.checkpoint("the source is")
+	return j.StateSizes()["gate-1/numbers"] >= 3
+}
+
+func (j *testJob) beginChunks() bool {
+	for i, length := range []int{1, 1, 2, 5000, 2, 70_000} {
+		j.click(i%2, length)
+	}
+	j.checkpoint("")
+	return true
+}
+
+func (j *testJob) finishChunks() {
+	for key := range 2 {
+		j.put("a", `{"id":%d,"k":%[1]d,"s":""}`, key)
+	}
+	j.checkpoint("")
+}
+
+// Rules Q43 to Q45, and Q121.
+func TestStored_LayoutsForLargeInputsContinue(t *testing.T) {
 	if *writeStore != "" {
-		writeJobs(t, filepath.Join("testdata", *writeStore, bulkFile), map[string]storedJob{"load": storeLoad(t)})
+		all := map[string]storedJob{}
+		for name, c := range bulkCases {
+			all[name] = c.store(t)
+		}
+		writeJobs(t, filepath.Join("testdata", *writeStore, bulkFile), all)
 	}
 	files, err := filepath.Glob("testdata/*/" + bulkFile)
 	if len(files) == 0 {
 		t.Fatalf("no release has stored a load: %v", err)
 	}
 	for _, path := range files {
-		stored, p := readOperators(t, path)["load"], &planv1.Plan{}
-		require.NoError(t, proto.Unmarshal(stored.Plan, p))
-		for seed := range uint64(3) {
-			j := startBulk(t, p, seed)
-			require.NoError(t, j.Continue(stored.Image))
-			j.finishBulk()
-			j.expect(stored.Want...)
+		for name, stored := range readOperators(t, path) {
+			p := &planv1.Plan{}
+			require.NoError(t, proto.Unmarshal(stored.Plan, p))
+			for seed := range uint64(3) {
+				j := startBulk(t, p, seed)
+				require.NoError(t, j.Continue(stored.Image))
+				bulkCases[name].finish(j)
+				j.expect(stored.Want...)
+			}
 		}
 	}
 }
 
-// storeLoad tries seeds until one has so little memory that the gate stores runs.
-func storeLoad(t *testing.T) (stored storedJob) {
-	p := planOfQuery(t, storedBulkQuery)
+func (c bulkCase) store(t *testing.T) (stored storedJob) {
+	p := planOfQuery(t, c.query)
 	for seed := range uint64(20) {
 		j := startBulk(t, p, seed)
-		j.pointAll(1)
-		j.pointAll(7)
-		j.checkpoint("the source is")
-		if j.StateSizes()["gate-1/numbers"] < 3 {
+		if !c.begin(j) {
 			continue
 		}
-		t.Logf("the state has %v", j.StateSizes())
 		stored.Image = j.Image()
-		j.finishBulk()
+		c.finish(j)
 		stored.Want = j.rows()
+		t.Logf("the result has %d rows", len(stored.Want))
 		var err error
 		stored.Plan, err = proto.Marshal(p)
 		require.NoError(t, err)
