@@ -30,12 +30,12 @@ const (
 	leastForProgram = 2 << 30
 )
 
-// PaceProgram is like Pace, for a user's program. Only its first call has an effect.
+// PaceProgram is like Pace, for a user's program, but never collects earlier than Go would. Only its first call has an effect.
 func PaceProgram() { paceProgram() }
 
 var paceProgram = sync.OnceFunc(func() {
 	if budget := programBudget(min(memlimit.Find().Bytes, memlimit.Machine(), debug.SetMemoryLimit(-1))); budget > 0 {
-		Pace(budget)
+		pace(budget, false)
 	}
 })
 
@@ -50,7 +50,10 @@ func programBudget(memory int64) int64 {
 
 // Pace adjusts GOGC to the load for the life of the process, unless the user has set GOGC. It stops once other code changes that setting.
 // A memory limit takes precedence.
-func Pace(budget int64) {
+func Pace(budget int64) { pace(budget, true) }
+
+// `pace` collects earlier than Go would only if savesMemory is set.
+func pace(budget int64, savesMemory bool) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
@@ -66,7 +69,7 @@ func Pace(budget int64) {
 			live, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64()
 			garbage := busyGarbage(heap[2].Value.Uint64(), budget)
 			next := gcPercent(garbage, live, float64(allocated-before)/took.Seconds())
-			if isMostlyCache(live, heap[2].Value.Uint64()) {
+			if savesMemory && isMostlyCache(live, heap[2].Value.Uint64()) {
 				next = cachePercent
 			}
 			if next != percent {
