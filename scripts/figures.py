@@ -366,7 +366,7 @@ def large_column(case: str) -> dict[str, str]:
 def sql_large() -> str:
     """Views of large tables beside a refresh."""
     columns = [large_column(case) for case in ("small", "ten", "total", "wide")]
-    rows = [[title, *(column[title] for column in columns)] for title in columns[0]]
+    rows = [[title, *(column.get(title, "not measured") for column in columns)] for title in columns[0]]
     return "\n\n".join([origin("sql-large"), markdown(["", "`total`", "ten totals", "`total`", "`wide`"], rows)])
 
 
@@ -392,12 +392,12 @@ def views_headline() -> list[list[str]]:
         ],
         [
             "that view under four writers, on the same cores",
-            f"{lag} behind at {number(large_median('total', 'writes/s'))} transactions a second, which is "
+            f"a lag of {lag} at {number(large_median('total', 'writes/s'))} transactions a second, which is "
             f"{large_ratio('total', 'writes/s')} of their rate without it",
         ],
         [
             "that view after one update of a tenth of its orders",
-            f"{cell(large_median('total', 'tenth-lag-s'), 's')} behind, whereas a refresh takes {cell(large_median('total', 'first-s', 'refresh'), 's')}",
+            f"a lag of {cell(large_median('total', 'tenth-lag-s'), 's')}, whereas a refresh takes {cell(large_median('total', 'first-s', 'refresh'), 's')}",
         ],
         ["the first results of eight TPC-H queries, at scale 0.1", f"{number(tpch_mean)} times the CPU of one `REFRESH`, in the geometric mean"],
     ]
