@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/instructions"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
@@ -37,6 +38,33 @@ func TestInstructions_Upsert(t *testing.T) {
 			f.add(c)
 			m.End()
 			require.NoError(t, err)
+		}
+	})
+}
+
+// What a row of a view's first result costs from its texts to the bytes of a binary COPY.
+func TestInstructions_BinaryCopy(t *testing.T) {
+	w := &resultWriter{writer: writer{decoder: &decoder{}}, result: &result{}}
+	var row []cell
+	add := func(kind planv1.Kind, text string) {
+		w.result.columns = append(w.result.columns, &planv1.Column{Type: &planv1.Type{Kind: kind}})
+		w.places = append(w.places, len(row))
+		row = append(row, cell{int32(len(w.text)), int32(len(w.text) + len(text))})
+		w.text = append(w.text, text...)
+	}
+	add(planv1.Kind_KIND_UUID, "c4ca4238-a0b9-2382-0dcc-509a6f75849b")
+	add(planv1.Kind_KIND_INT4, "1234")
+	add(planv1.Kind_KIND_TIMESTAMPTZ, "2026-03-29 01:30:00+00")
+	add(planv1.Kind_KIND_TEXT, "Customer 4711")
+	batch := [][]cell{row, row, row, row}
+	instructions.Check(t, len(batch), func(m *instructions.Meter) {
+		for m.More() {
+			m.Begin()
+			encoded := w.encodeBinary(batch)
+			m.End()
+			if !encoded {
+				t.Fatal("the rows have no binary form")
+			}
 		}
 	})
 }
