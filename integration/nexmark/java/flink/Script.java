@@ -88,6 +88,10 @@ public final class Script {
     private void cancel() throws Exception {
         cluster.cancelJob(job); // a job that has failed refuses, and its result says why
         cluster.requestJobResult(job).get().getSerializedThrowable().ifPresent(Throwable::printStackTrace);
+        // A job with large checkpoints frees its slots late, and the next one would fail for lack of them.
+        for (int tries = 0; tries < 600 && cluster.requestClusterOverview().get().getNumSlotsAvailable() < PARALLELISM; tries++) {
+            Thread.sleep(100);
+        }
         System.gc(); // or the next job would pay for collecting this one's state
     }
 
