@@ -397,7 +397,8 @@ def views_headline() -> list[list[str]]:
         ],
         [
             "that view after one update of a tenth of its orders",
-            f"a lag of {cell(large_median('total', 'tenth-lag-s'), 's')}, whereas a refresh takes {cell(large_median('total', 'first-s', 'refresh'), 's')}",
+            f"a lag of {cell(large_median('total', 'tenth-lag-s'), 's')}, "
+            f"whereas a refresh takes {cell(large_median('total', 'first-s', 'refresh'), 's')}",
         ],
         ["the first results of eight TPC-H queries, at scale 0.1", f"{number(tpch_mean)} times the CPU of one `REFRESH`, in the geometric mean"],
     ]
