@@ -67,9 +67,10 @@ up() {
 [dbmodules]
   db_module_dir = $plugins
 C
+  # TCP only: a test reserves its port by holding the UDP port of the same number.
   cat >"$DIR/kdc.conf" <<C
 [kdcdefaults]
-  kdc_listen = 127.0.0.1:$PORT
+  kdc_listen = ""
   kdc_tcp_listen = 127.0.0.1:$PORT
 [realms]
   $REALM = {
