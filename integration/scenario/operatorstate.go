@@ -219,7 +219,6 @@ func changedOperatorStates(t *testing.T, c *harness.Cluster, spec *holdfastv1.Jo
 // on, but it does not begin anew without what it had.
 func OperatorStateTooLarge(t *testing.T, c *harness.Cluster, backend string, elementBytes int) {
 	feed := harness.NewFeed(t, 1, 10)
-	feed.Flow(2, traffic)
 	cfg := feed.Operator("growing")
 	cfg.CheckpointMs, cfg.Generation, cfg.Tolerable, cfg.OperatorStateBytes = 50, 1, 1000, elementBytes
 	if backend != "memory" {
@@ -228,6 +227,7 @@ func OperatorStateTooLarge(t *testing.T, c *harness.Cluster, backend string, ele
 	harness.StartOperator(t, cfg, c.Addresses())
 	c.WaitStatus("growing", holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	n := c.WaitCheckpoint("growing", 0).Id
+	feed.Flow(2, traffic) // any earlier, and a slow start would make even the first checkpoint too large
 	harness.Until(t, "a checkpoint to be declined", func() error {
 		for _, k := range c.Checkpoints("growing").Checkpoints {
 			if k.Status != holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_ABORTED || k.Id < n {
