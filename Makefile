@@ -230,7 +230,8 @@ fuzz: ## every fuzzer for FUZZ_TIME each, one after the other (their seeds run i
 	nice scripts/fuzz.sh $(FUZZ_TIME)
 
 .PHONY: planted
-planted: ## plants every bug of integration/planted/README.md: its test must fail
+planted: postgres venv-formats venv-python ## plants every bug of integration/planted/README.md: its test must fail
+	$(MAKE) -C clients/java build
 	scripts/planted.sh all
 
 .PHONY: model

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Plants the bugs of integration/planted/README.md one by one: the test of each must fail, with its message. First the same
-# tests without a bug: they must pass. `check` only looks whether each patch applies, `list` names the bugs.
+# Plants each bug of integration/planted/README.md in a build of its own: its test must fail, with its message. The same
+# tests must pass without a bug. `check` only looks whether each patch applies, `list` names the bugs.
 # usage: planted.sh check|list|all|fast|BUG...
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -15,7 +15,6 @@ diff <(rows | cut -f1 | sort) <(cd integration/planted && ls ./*.patch | sed 's|
 
 tmp=$(mktemp -d)
 trap 'rm -rf "$tmp"' EXIT
-out=$tmp/out
 
 case $1 in
 list) rows | cut -f1; exit ;;
@@ -44,42 +43,68 @@ run() { # run BUG PACKAGE TESTS CHECKS [FLAGS...]
     patches+=(next-release) tags=(-tags=next_version)
   fi
   grep -qlE '"pgregory.net/rapid"' "$2"/*_test.go && rapid=(-rapid.seed="${HOLDFAST_TEST_SEED:-1}" -rapid.checks="$4" -rapid.nofailfile -rapid.shrinktime=1s)
-  local flags=${GOFLAGS:-}
+  # The compiler runs as in the Makefile, and gives way to the tests of other bugs.
+  local flags="${GOFLAGS:-} '-toolexec=nice env GOGC=off GOMEMLIMIT=3GiB'"
   if [ ${#patches[@]} -gt 0 ]; then
-    rm -rf "$tmp/tree"
-    flags="$flags -overlay=$(scripts/overlay.sh "$tmp/tree" "${patches[@]}")" || return 3
+    flags="$flags -overlay=$(scripts/overlay.sh "$(mktemp -d "$tmp/XXXXXX")" "${patches[@]}")" || return 3
   fi
   HOLDFAST_TEST_PLANTED=${1#-} HOLDFAST_TEST_PATIENCE=${HOLDFAST_TEST_PATIENCE:-20s} GOFLAGS=$flags \
-    go test -count=1 -vet=off -timeout=5m "${tags[@]}" "${@:5}" -run="^${3//|/|^}" "$2" "${rapid[@]}" >"$out" 2>&1
+    go test -count=1 -vet=off -timeout=10m "${tags[@]}" "${@:5}" -run="^${3//|/|^}" "$2" "${rapid[@]}"
 }
 
-bad=0
-all_ran() { for test in ${1//|/ }; do grep -q "^--- PASS: ${test%%[$/]*}" "$out" || return 1; done; }
-# The tests of a package are linked once; those of the next release are a program of their own.
-while IFS=$'\t' read -r package tests; do
-  begin=$SECONDS
-  if run - "$package" "$tests" 100 -v && all_ran "$tests"; then
-    printf '%-26s %-36s passes      %3d s\n' '-' "$package" $((SECONDS - begin))
-  else
-    printf '%-26s %-36s FAILS WITHOUT A BUG: %s\n' '-' "$package" "$tests"
-    grep -v '^ *time=\|^=== ' "$out" | tail -n 60 >&2 || true # without the logs of nodes, which hide the test's message
-    bad=1
-  fi
-done < <(cut -f2,3 <<<"$selected" | sort -u |
-  awk -F '\t' '{ k = $1 FS ($2 ~ /^TestNext_/); all[k] = all[k] "|" $2 } END { for (k in all) { split(k, of); print of[1] FS substr(all[k], 2) } }' | sort)
+report() { printf '%-28s %-56s %3d s  %s\n' "$1" "$2" $SECONDS "$3"; }
 
-while IFS=$'\t' read -r bug package test message _; do
-  begin=$SECONDS
-  # Compiling takes longer than most of the tests, and a third less without inlining.
-  if run "$bug" "$package" "$test" 20000 -gcflags='-l -dwarf=false'; then
-    printf '%-26s %-36s NOT CAUGHT  %3d s\n' "$bug" "$test" $((SECONDS - begin))
-    bad=1
-  elif ! grep -qF -- "$message" "$out" || ! grep -q '^--- FAIL\|^ *--- FAIL' "$out"; then
-    printf '%-26s %-36s FAILS OTHERWISE, without "%s"\n' "$bug" "$test" "$message"
-    grep -v '^ *time=\|^=== ' "$out" | tail -n 60 >&2 || true
-    bad=1
-  else
-    printf '%-26s %-36s caught      %3d s\n' "$bug" "$test" $((SECONDS - begin))
+# Prints the end of a log, without the lines of nodes, which hide the test's message.
+excerpt() { grep -v '^ *time=\|^=== ' "$1" | tail -n 60 >&2; }
+
+all_passed() { # all_passed TESTS LOG
+  for test in ${1//|/ }; do
+    grep -q "^--- PASS: ${test%%[$/]*}" "$2" || return 1
+  done
+}
+
+must_pass() { # must_pass PACKAGE<TAB>TESTS
+  local package tests log=$tmp/$$.log
+  IFS=$'\t' read -r package tests <<<"$1"
+  if run - "$package" "$tests" 100 -v >"$log" 2>&1 && all_passed "$tests" "$log"; then
+    report - "$package" passes
+    return
   fi
-done <<<"$selected"
-[ $bad -eq 0 ]
+  report - "$package" "FAILS WITHOUT A BUG: $tests"
+  excerpt "$log"
+  return 1
+}
+
+must_catch() { # must_catch ROW
+  local bug package test message flags=() log=$tmp/$$.log
+  IFS=$'\t' read -r bug package test message _ <<<"$1"
+  # Optimizing takes longer than most of the tests. Without it, though, even correct code exceeds its instruction limits.
+  [[ $test == TestInstructions_* ]] || flags=(-gcflags='-N -l -dwarf=false')
+  if run "$bug" "$package" "$test" 20000 "${flags[@]}" >"$log" 2>&1; then
+    report "$bug" "$test" 'NOT CAUGHT'
+    return 1
+  fi
+  if grep -qF -- "$message" "$log" && grep -q '^ *--- FAIL' "$log"; then
+    report "$bug" "$test" caught
+    return
+  fi
+  report "$bug" "$test" "FAILS OTHERWISE, without \"$message\""
+  excerpt "$log"
+  return 1
+}
+
+# The tests of a package are linked once; those of the next release are a program of their own.
+tests_by_package() {
+  cut -f2,3 | sort -u |
+    awk -F '\t' '{ k = $1 FS ($2 ~ /^TestNext_/); all[k] = all[k] "|" $2 } END { for (k in all) { split(k, of); print of[1] FS substr(all[k], 2) } }' | sort
+}
+
+# Calls a function with each line of the input, three at a time, because many tests find their bug by waiting.
+for_each() { tr '\n' '\0' | xargs -0 -n 1 -P 3 bash -c "$1"' "$0"'; }
+
+export tmp
+export -f run report excerpt all_passed must_pass must_catch
+bad=0
+tests_by_package <<<"$selected" | for_each must_pass || bad=1
+for_each must_catch <<<"$selected" || bad=1
+[ $bad -eq 0 ] && echo "All $(grep -c . <<<"$selected") bugs were caught."
