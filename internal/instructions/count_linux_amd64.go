@@ -133,7 +133,8 @@ func (c child) begin() error {
 	return c.fixRandom()
 }
 
-// `batch` counts the instructions from the next mark to the following mark.
+// `batch` counts the instructions of the next batch, which has two marks at its start and one at its end. The runtime may have asked
+// the goroutine to yield just before the other threads are frozen. The goroutine then yields between the first two marks, uncounted.
 func (c child) batch(profiled bool) (s steps, err error) {
 	tid, err := c.runToMark()
 	if err != nil {
@@ -142,6 +143,14 @@ func (c child) batch(profiled bool) (s steps, err error) {
 	if err := c.freezeOthers(tid); err != nil {
 		return s, err
 	}
+	if _, err := c.stepToMark(tid, false); err != nil {
+		return s, err
+	}
+	return c.stepToMark(tid, profiled)
+}
+
+// stepToMark counts the instructions of a thread up to its next mark.
+func (c child) stepToMark(tid int, profiled bool) (s steps, err error) {
 	if profiled {
 		s.at = map[uintptr]int64{}
 	}

@@ -90,7 +90,8 @@ func (m *Meter) Begin() {
 	case !m.child:
 		m.mallocs = settled()
 	case m.begun > rounds-counted:
-		stop()
+		stop() // the other threads are frozen here
+		stop() // and counting starts here
 	}
 }
 
