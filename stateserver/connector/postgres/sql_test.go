@@ -197,13 +197,15 @@ func (d database) strangers(t *testing.T) {
 }
 
 func (d database) rejectedRow(t *testing.T) {
-	sink := d.openGate(t, d.view(t, "good", "k int PRIMARY KEY"), d.view(t, "picky", "k int PRIMARY KEY, place int"))
+	sink := d.gate(d.view(t, "good", "k int PRIMARY KEY"), d.view(t, "picky", "k int PRIMARY KEY, place int"))
+	first := sink.Publish(t)
 	sink.Write(t, release(1, "C0", "C1", "I1 1|1", "I1 2|2")...)
 	d.Query(t, "ALTER TABLE picky ADD UNIQUE (place), ADD CONSTRAINT small CHECK (place < 9)")
 	sink.Write(t, append(release(2, "U1 1|2", "U1 2|1", "I1 3|3"), release(3, "D1 3|3")...)...)
 	unit := sink.Complete(t, publishtest.Rows(release(4, "I0 1", "I1 9|9")...))
 	expectStop(t, sink, "violates a check")
 	d.expect(t, "TABLE good; TABLE picky ORDER BY 1; SELECT lsn FROM holdfast_positions", "1|2", "2|1", "0/3")
+	first.Stop() // it could otherwise commit a retry that began before the row was discarded
 	sink.Discard(unit.ID, 2)
 	d.Query(t, "ALTER TABLE picky DROP CONSTRAINT small")
 	sink.Publish(t)
