@@ -59,7 +59,7 @@ func TestSQL_ChunksTakeOverFromASortThatFails(t *testing.T) {
 func TestSQL_StreamedTransactionsCountOnlyOnceCommitted(t *testing.T) {
 	db := postgrestest.StartLogical(t, "logical_decoding_work_mem=64kB")
 	if db.Version(t) < 15 {
-		t.Skip("the server is not asked to stream")
+		t.Skip("the source streams open transactions only from PostgreSQL 15 on")
 	}
 	j := newSQLJob(t, db, "CREATE TABLE t (id int PRIMARY KEY); CREATE TABLE other (id int)", "t")
 	j.settle()
