@@ -15,6 +15,8 @@ export GOFLAGS := $(sort $(shell go env GOFLAGS 2>/dev/null) -trimpath -gcflags=
 # The compiler spends a third of its time on collecting its own garbage, if it is let. The tests of clients/go need more than 1 GiB.
 COMPILE := GOGC=off GOMEMLIMIT=3GiB go
 BUILD := $(COMPILE) build -ldflags='-s -w'
+# The linter also runs faster with fewer garbage collections, but it needs more memory than the compiler.
+LINT_ENV := GOGC=400 GOMEMLIMIT=6GiB
 # Container images often set this. Each Python program of a test would then compile the client again, which doubles its time to start.
 unexport PYTHONDONTWRITEBYTECODE
 
@@ -333,7 +335,7 @@ bench-large-state: ## recovery, checkpoints and throughput with up to 12 GB of s
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results
-	scripts/lint-go.sh $(TOOLS)/golangci-lint
+	$(LINT_ENV) scripts/lint-go.sh $(TOOLS)/golangci-lint
 	git ls-files -z '*.go' | xargs -0 go run ./scripts/statements --
 	scripts/planted.sh check
 	scripts/figures.py --check

@@ -346,6 +346,7 @@ func Binary(t testing.TB, name string) string {
 	}
 	cmd := exec.Command("go", append(args, programs[name].pkg)...)
 	cmd.Dir = ModuleRoot(t)
+	cmd.Env = append(cmd.Environ(), "GOGC=off", "GOMEMLIMIT=3GiB") // compiles faster, as in the Makefile
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Fatalf("build %s: %v\n%s", name, err, out)
 	}
