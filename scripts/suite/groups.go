@@ -237,7 +237,7 @@ var rotationGroups = []group{
 	},
 	// Two schemas have both locales.
 	{
-		name: "sql", tier: rotation, part: 7, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
+		name: "sql", tier: rotation, part: 2, packages: list("integration/e2e/sql"), tests: "^TestGenerated_", variant: true,
 		flags: list("-sql.queries=13"), env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "postgres"),
 	},
 }
