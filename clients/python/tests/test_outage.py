@@ -76,6 +76,21 @@ def test_log_has_a_line_at_the_start_one_a_minute_and_one_at_the_end(fake, tmp_p
     reader.close()
 
 
+def test_answer_to_an_earlier_request_does_not_end_an_outage(fake, monkeypatch):
+    monkeypatch.setattr(kafkareader, "WATCH_EVERY", 0.0)
+    broker = fake()
+    broker.create("t")
+    reader = opened(broker)
+    reader.watch(stalled=True)
+    assert reader._client.results(reader._answers)
+    broker.stop()
+    reader._client.outage.failed("Connection refused")
+    reader.watch()
+    activity = reader.activity()
+    reader.close()
+    assert activity.startswith("Kafka does not answer")
+
+
 def test_partition_whose_broker_hangs_is_not_at_its_end(fake):
     broker = fake()
     broker.create("t", 2)

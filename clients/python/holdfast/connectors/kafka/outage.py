@@ -95,6 +95,11 @@ class Outage:
             self._said = now
             log.warning("Kafka has not answered for %s for %d s: %s", self._where, now - self._since, self._why)
 
+    def answered(self, asked_at: float) -> None:
+        """Ends the outage, unless the request is older than it. The answer may then have arrived before Kafka went down."""
+        if asked_at >= self._since:
+            self.ended()
+
     def ended(self) -> None:
         """Notes that Kafka has answered again."""
         if self._since:

@@ -189,7 +189,7 @@ class Reader:
                 return
             ends = {name: answer.offset for name, answer in found.items() if isinstance(name, tuple)}
             if OFFSET_INVALID not in ends.values():
-                client.outage.ended()
+                client.outage.answered(self._watched)
                 self.high_watermarks |= ends
             ids = {name: topic_id(topic) for name, topic in found.items() if isinstance(name, str)}
             if any(ids.get(split.topic) not in (None, b"", split.topic_id) for split in self.splits.values() if split.topic_id):
