@@ -85,11 +85,11 @@ class Host:
             reason, metadata = stream.refusal
             refuse(context, reason, **metadata)
 
-    def stream(self):
+    def stream(self, **welcome):
         """The next stream, with its Hello, welcomed."""
         stream = self.streams.get(timeout=DEADLINE)
         stream.hello = stream.expect("hello")
-        stream.send(welcome=dict(session_id="s", heartbeat_interval_ms=100, session_timeout_ms=DEADLINE * 1000))
+        stream.send(welcome=dict(session_id="s", heartbeat_interval_ms=100, session_timeout_ms=DEADLINE * 1000) | welcome)
         return stream
 
     def close(self):
@@ -113,6 +113,7 @@ class HostStream:
     def __init__(self):
         self.outgoing, self.received, self.heartbeats, self.token = queue.SimpleQueue(), queue.Queue(), queue.Queue(), 0
         self.early_output = []
+        self.samples = queue.Queue()
         self.refusal = None  # a reason and its metadata, for the end of the stream
         self.in_hand, self.progress = [], pb.SourceProgress()  # offsets of each heartbeat, and what the newest one says
 
@@ -124,6 +125,8 @@ class HostStream:
                     self.in_hand.append(message.heartbeat.in_hand.offset if message.heartbeat.HasField("in_hand") else None)
                     self.send(heartbeat_echo=dict(sequence=message.heartbeat.sequence))
                     self.progress = message.heartbeat.source
+                    for sample in message.heartbeat.samples:
+                        self.samples.put(sample)
                     self.heartbeats.put(count := count + 1)
                 else:
                     self.received.put(message)

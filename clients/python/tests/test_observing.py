@@ -1,10 +1,14 @@
 """Metrics, samples and the times of functions. integration/e2e/observing tests them on a cluster."""
 
 import sys
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 import pytest
+from host import DEADLINE
 
+import holdfast as hf
 from holdfast._proto import operator_pb2 as pb
 from holdfast.engine.probe.samples import drained, shown
 from holdfast.testing import StreamTest
@@ -42,6 +46,27 @@ def test_a_peek_samples_the_next_values_and_changes_no_result(uid, values):
     test.send(2, 3, 4)
     assert [sample.value for sample in drained(test._task.samples.pending)] == values
     assert test.output() == [[-1], [-2], [-3], [-4]]
+
+
+def test_sample_of_a_failed_record_outlives_its_attempt(host, kafka, monkeypatch):
+    monkeypatch.setenv("HOLDFAST_EXECUTION_RECORD_ERRORS_ACTION", "skip")
+    kafka.write("sampled", "thirteen", "14")
+    passed = threading.Event()
+    env = hf.StreamExecutionEnvironment(host.address)
+    env.enable_checkpointing(1000)
+    env.from_source(hf.KafkaSource("sampled", {"bootstrap.servers": kafka.address})).map(int).map(lambda _: passed.set()).print()
+    with ThreadPoolExecutor() as threads:
+        threads.submit(env.execute, "sampled")
+        try:
+            first = host.stream(takes_reports=False)  # so the sample still waits when the attempt ends
+            first.assign(10, "sampled")
+            assert passed.wait(DEADLINE)
+            first.send(revoke={})
+            first.end()
+            second = host.stream(takes_reports=True)
+            assert second.samples.get(timeout=DEADLINE).value == "thirteen"
+        finally:
+            env.stop()
 
 
 def test_time_goes_to_the_innermost_operator():

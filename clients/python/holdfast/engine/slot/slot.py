@@ -6,15 +6,17 @@ import dataclasses
 import threading
 import time
 import uuid
+from collections import deque
 from typing import Any
 
 from holdfast._proto import cluster_pb2 as cluster
 from holdfast._proto import error_pb2 as errors
 from holdfast._proto import operator_pb2 as pb
+from holdfast._proto import probe_pb2 as probe
 from holdfast.engine.probe.functiontimes import FunctionTimes
 from holdfast.engine.probe.loglines import LogLines
 from holdfast.engine.probe.readiness import Readiness
-from holdfast.engine.probe.samples import drained
+from holdfast.engine.probe.samples import MAX_PENDING, drained
 from holdfast.engine.records.failures import failed
 from holdfast.engine.transport.nodes import Nodes
 from holdfast.engine.transport.session import Inbox, Session, Stream
@@ -61,6 +63,7 @@ class Slot:
         self.busy = self.divides = False  # the slot has an attempt; lists and maps may be large
         self.looks_at_sizes = False  # an attempt found an oversized value, but not the record that caused it
         self._attempt: Attempt | None = None
+        self._samples: deque[probe.RecordSample] = deque(maxlen=MAX_PENDING)  # an attempt may end before the next heartbeat
         self.session.progress, self.session.report, self.session.peek = self._progress, self._report, self._peek
         self._readiness, self._log_lines = config.readiness, config.log_lines
         self.head_start = config.head_start
@@ -99,6 +102,7 @@ class Slot:
             reader.join(5)
 
     def _run(self, attempt: Attempt) -> None:
+        attempt.task.samples.pending = self._samples
         self.busy, self._attempt = True, attempt
         self._readiness.began()
         attempt.run()
@@ -117,9 +121,9 @@ class Slot:
     def _report(self, beat: pb.Heartbeat) -> None:
         """Adds the reports defined in section 18 of the protocol to a heartbeat."""
         beat.log_lines.extend(self._log_lines.take())
+        beat.samples.extend(drained(self._samples))
         attempt = self._attempt
         if attempt is not None and attempt.id == beat.source.attempt:
-            beat.samples.extend(drained(attempt.task.samples.pending))
             beat.source.functions.extend(attempt.task.function_times.shares)
             beat.source.metrics.extend(attempt.task.metrics.proto())
             beat.source.metrics_truncated = attempt.task.metrics.truncated
@@ -133,7 +137,7 @@ class Slot:
 
     def _send_samples(self, stream: Stream, attempt: Attempt, until: float) -> None:
         while attempt is self._attempt and time.monotonic() < until and not stream.ended.wait(PEEK_EVERY):
-            if attempt.task.samples.pending:
+            if self._samples:
                 self.send_reports(stream)
 
     def send_reports(self, stream: Stream) -> None:
