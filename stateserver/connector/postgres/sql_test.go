@@ -198,6 +198,7 @@ func (d database) strangers(t *testing.T) {
 
 func (d database) rejectedRow(t *testing.T) {
 	sink := d.gate(d.view(t, "good", "k int PRIMARY KEY"), d.view(t, "picky", "k int PRIMARY KEY, place int"))
+	require.NoError(t, postgres.Sink{}.Probe(t.Context(), sink.Spec, d.env))
 	first := sink.Publish(t)
 	sink.Write(t, release(1, "C0", "C1", "I1 1|1", "I1 2|2")...)
 	d.Query(t, "ALTER TABLE picky ADD UNIQUE (place), ADD CONSTRAINT small CHECK (place < 9)")
