@@ -3,7 +3,6 @@
 version: "2"
 
 run:
-  timeout: 20m
   allow-parallel-runners: true # another checkout may be at it
   # The default tags are linted here; the files of planted bugs and crash points compile in their own tests.
   relative-path-mode: gomod

@@ -46,6 +46,8 @@ type group struct {
 	limit time.Duration
 	// lock names something that only one job can use at a time.
 	lock string
+	// background is for a long check that only computes. It takes no lane, and uses the processor time that the tests leave.
+	background bool
 
 	// command is a line for bash. If the group has packages too, the command runs their tests.
 	command string

@@ -115,7 +115,7 @@ var commitGroups = []group{
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
 	{
 		name: "lint", tier: everyCommit, command: "make lint lint-packages", needs: list("compile", "linter"), inputs: list("."),
-		limit: 30 * time.Minute,
+		background: true, limit: time.Hour,
 	},
 	{
 		name: "protos", tier: everyCommit, command: "make check-proto proto-breaking", needs: list("buf"),
@@ -125,7 +125,7 @@ var commitGroups = []group{
 		name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples",
 		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
 	},
-	{name: "model", tier: everyCommit, command: "make model", inputs: list("docs/internals/model")},
+	{name: "model", tier: everyCommit, command: "make model", inputs: list("docs/internals/model"), background: true, limit: time.Hour},
 	{
 		name: "site", tier: everyCommit, command: "make site", variant: true, needs: slices.Concat(list("compile"), clients),
 		inputs: slices.Concat(clientInputs, list("site", "cmd", "CHANGELOG.md", "CONTRIBUTING.md")),
@@ -145,9 +145,10 @@ var clientInputs = list("clients", "proto", "compat", "docs", "examples", "inter
 var rotationGroups = []group{
 	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres"), limit: 30 * time.Minute},
 	{
-		name: "served", tier: rotation, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,
+		name: "served", tier: rotation, part: 6, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,
 		flags: list("-histories=8", "-seed=3", "-parallel=4"), needs: list("programs", "postgres"),
 	},
+	{name: "pages", tier: rotation, packages: list("integration/e2e"), tests: "^TestPages_(CommandsWork|SQLWorks)$", needs: cluster},
 	{name: "site", tier: rotation, part: 5, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
 	{name: "modules", tier: rotation, part: 5, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},

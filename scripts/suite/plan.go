@@ -60,13 +60,13 @@ func named(all []entry, names []string) ([]entry, error) {
 	}), nil
 }
 
-// withoutShortRuns drops the variant of a package or a command, such as a run with -short, if the original runs too.
+// withoutShortRuns drops a variant, such as a run with -short, if its original from a later tier runs too.
 func withoutShortRuns(entries []entry) []entry {
 	return filter(entries, func(e entry) bool {
 		isFullRun := func(other entry) bool {
-			return other.group.name == e.group.name && other.dir == e.dir && other.test == "" && !other.group.variant
+			return other.group.name == e.group.name && other.dir == e.dir && other.test == e.test && !other.group.variant && other.group.tier > e.group.tier
 		}
-		return !e.group.variant || e.test != "" || !slices.ContainsFunc(entries, isFullRun)
+		return !e.group.variant || !slices.ContainsFunc(entries, isFullRun)
 	})
 }
 

@@ -10,11 +10,12 @@ import (
 type task struct {
 	title string
 	// setUp is the name by which other tasks need this one.
-	setUp   string
-	needs   []string
-	lock    string
-	seconds float64
-	run     func(context.Context) result
+	setUp      string
+	needs      []string
+	lock       string
+	background bool
+	seconds    float64
+	run        func(context.Context) result
 }
 
 // tasksOf returns the set-ups that the jobs need, and then the jobs.
@@ -44,7 +45,7 @@ func tasksOf(jobs []*job, r *runner) []*task {
 			add(name)
 		}
 		run := func(ctx context.Context) result { return r.runJob(ctx, j) }
-		t := &task{title: j.String(), needs: needs, lock: j.group.lock, seconds: j.seconds(), run: run}
+		t := &task{title: j.String(), needs: needs, lock: j.group.lock, background: j.group.background, seconds: j.seconds(), run: run}
 		if j.underLoad && t.lock == "" {
 			t.lock = "the busy core"
 		}
@@ -73,9 +74,11 @@ func schedule(ctx context.Context, tasks []*task, l *lanes, p *progress) {
 	l.hasIdleCore()
 	oneMore := false
 	for {
-		hasRoom := len(running) < l.least || (oneMore && len(running) < l.most)
+		taken := lanesOf(running)
+		hasRoom := taken < l.least || (oneMore && taken < l.most)
 		oneMore = false
-		if i := slices.IndexFunc(waiting, isReady); i >= 0 && hasRoom && ctx.Err() == nil {
+		mayStart := func(t *task) bool { return isReady(t) && (hasRoom || t.background) }
+		if i := slices.IndexFunc(waiting, mayStart); i >= 0 && ctx.Err() == nil {
 			t := waiting[i]
 			waiting = slices.Delete(waiting, i, i+1)
 			running = append(running, t)
@@ -96,4 +99,14 @@ func schedule(ctx context.Context, tasks []*task, l *lanes, p *progress) {
 			p.waitingFor(running)
 		}
 	}
+}
+
+// lanesOf returns how many lanes the tasks take.
+func lanesOf(tasks []*task) (taken int) {
+	for _, t := range tasks {
+		if !t.background {
+			taken++
+		}
+	}
+	return taken
 }

@@ -87,6 +87,23 @@ func TestSample_AnyEightCommitsRunTheWholeRotation(t *testing.T) {
 	}
 }
 
+func TestPlan_DropsAVariantOnlyForAnOriginalOfALaterTier(t *testing.T) {
+	all, err := named(project(t), list("test-all"))
+	require.NoError(t, err)
+	run := keys(withoutShortRuns(all))
+	for key, want := range map[string]bool{
+		"unit raftstore":                                          true,
+		"unit raftstore (quick)":                                  false,
+		"pages integration/e2e TestPages_SQLWorks":                true,
+		"pages integration/e2e TestPages_SQLWorks (every commit)": false,
+		"e2e integration/e2e TestProcess_Kills (rotation)":        true,
+	} {
+		if got := slices.Contains(run, key); got != want {
+			t.Errorf("%s runs: %v, want %v", key, got, want)
+		}
+	}
+}
+
 func TestEntries_ATestWithoutATierIsAnError(t *testing.T) {
 	t.Chdir(t.TempDir())
 	sources := map[string]string{
@@ -191,6 +208,7 @@ func TestSchedule_KeepsToNeedsLocksAndLanes(t *testing.T) {
 			{title: "locks first", needs: list("good"), lock: "port"},
 			{title: "locks second", lock: "port", needs: list("good")},
 			{title: "free"},
+			{title: "background", background: true},
 		}
 		for _, each := range tasks {
 			each.seconds = 1
@@ -208,10 +226,10 @@ func TestSchedule_KeepsToNeedsLocksAndLanes(t *testing.T) {
 		var out strings.Builder
 		p := newProgress(&out, tasks)
 		schedule(t.Context(), tasks, newLanes(2), p)
-		if got, want := fmt.Sprint(started), "map[bad:0 free:1 good:0 locks first:1 locks second:2]"; got != want {
+		if got, want := fmt.Sprint(started), "map[background:0 bad:0 free:1 good:0 locks first:1 locks second:2]"; got != want {
 			t.Errorf("the tasks started at %s, want %s", got, want)
 		}
-		if p.summarize() || !strings.HasSuffix(out.String(), "interrupted\n4 passed, 1 failed, 0 skipped\n") {
+		if p.summarize() || !strings.HasSuffix(out.String(), "interrupted\n5 passed, 1 failed, 0 skipped\n") {
 			t.Errorf("the summary should fail, and count the job that did not run:\n%s", &out)
 		}
 	})
