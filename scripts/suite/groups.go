@@ -145,12 +145,12 @@ var clientInputs = list("clients", "proto", "compat", "docs", "examples", "inter
 var rotationGroups = []group{
 	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres"), limit: 30 * time.Minute},
 	{
-		name: "served", tier: rotation, part: 6, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,
+		name: "served", tier: rotation, part: 10, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,
 		flags: list("-histories=8", "-seed=3", "-parallel=4"), needs: list("programs", "postgres"),
 	},
 	{name: "pages", tier: rotation, packages: list("integration/e2e"), tests: "^TestPages_(CommandsWork|SQLWorks)$", needs: cluster},
-	{name: "site", tier: rotation, part: 5, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
-	{name: "modules", tier: rotation, part: 5, command: "make check-modules", inputs: list(".")},
+	{name: "site", tier: rotation, part: 9, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
+	{name: "modules", tier: rotation, part: 9, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
 	{
 		name: "conformance", tier: rotation, packages: list("clients/conformance/semantics"),
@@ -165,15 +165,15 @@ var rotationGroups = []group{
 		needs: list("postgres", "formats", "python"),
 	},
 	{
-		name: "e2e", tier: rotation, part: 1, packages: list("integration/e2e/..."), tests: "RollingUpgrade|Downgrade|OldNodeJoins",
+		name: "e2e", tier: rotation, part: 6, packages: list("integration/e2e/..."), tests: "RollingUpgrade|Downgrade|OldNodeJoins",
 		needs: slices.Concat(cluster, list("next release")),
 	},
 	{
-		name: "e2e", tier: rotation, part: 2, packages: list("integration/e2e/storage", "integration/e2e/backends"),
+		name: "e2e", tier: rotation, part: 8, packages: list("integration/e2e/storage", "integration/e2e/backends"),
 		tests: "Storage_|_Matrix|S3|HDFS", needs: storages,
 	},
 	{
-		name: "e2e", tier: rotation, part: 7, packages: list("integration/e2e", "integration/e2e/chaos"),
+		name: "e2e", tier: rotation, part: 5, packages: list("integration/e2e", "integration/e2e/chaos"),
 		tests: "CrashPoints|Expect_|_Zombies", needs: list("programs", "kafka"), env: list("HOLDFAST_TEST_CRASHPOINTS=1"),
 	},
 	// These keep both cores busy by themselves, and take several times as long if they run side by side.
@@ -189,18 +189,18 @@ var rotationGroups = []group{
 		name: "e2e", tier: rotation, packages: list("integration/e2e/brokers"), tests: "^TestBrokers_Matrix$",
 		subtests: list("Oldest", "Newest"), needs: cluster,
 	},
-	{name: "e2e", tier: rotation, part: 3, packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
+	{name: "e2e", tier: rotation, part: 13, packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e"), tests: "^TestProcess_Kills$", variant: true, needs: list("programs")},
 	{name: "examples", tier: rotation, packages: list("integration/e2e/cookbook"), needs: slices.Concat(cluster, list("recipes"))},
-	{name: "examples", tier: rotation, part: 4, packages: list("integration/e2e/migrations"), needs: list("programs", "postgres", "migrations")},
+	{name: "examples", tier: rotation, part: 7, packages: list("integration/e2e/migrations"), needs: list("programs", "postgres", "migrations")},
 	{name: "e2e", tier: rotation, packages: list("integration/e2e/..."), needs: cluster},
 
 	{
-		name: "librdkafka", tier: rotation, part: 6, packages: list(librdkafka), whole: true,
+		name: "librdkafka", tier: rotation, part: 12, packages: list(librdkafka), whole: true,
 		goTest: list("scripts/with-librdkafka.sh", "go", "test"), tags: list("cgo"),
 	},
 	{
-		name: "librdkafka", tier: rotation, part: 6, packages: list("clients/go/kafka"), tests: "Source|Reader|Spec|Sink|Engine", variant: true,
+		name: "librdkafka", tier: rotation, part: 12, packages: list("clients/go/kafka"), tests: "Source|Reader|Spec|Sink|Engine", variant: true,
 		goTest: list("scripts/with-librdkafka.sh", "go", "test"), env: list("HOLDFAST_KAFKA_ENGINE=librdkafka"), flags: list("-parallel=4"),
 	},
 	{
@@ -210,30 +210,30 @@ var rotationGroups = []group{
 	{name: "unit", tier: rotation, packages: list("internal/crashpoint"), tags: list("crashpoints")},
 	{name: "unit", tier: rotation, packages: list("stateserver/backend/rocksdb"), tags: list("largestate")},
 	{
-		name: "next-version", tier: rotation, part: 1, packages: list("coordinator/...", "stateserver/daemon"),
+		name: "next-version", tier: rotation, part: 6, packages: list("coordinator/...", "stateserver/daemon"),
 		tags: list("next_version"), flags: nextVersion, needs: list("next release"),
 	},
 	{
-		name: "next-version", tier: rotation, part: 1, packages: list("coordinator/...", "raftstore", "stateserver/daemon"), tests: "Golden_[^W]|Version", variant: true,
+		name: "next-version", tier: rotation, part: 6, packages: list("coordinator/...", "raftstore", "stateserver/daemon"), tests: "Golden_[^W]|Version", variant: true,
 		flags: slices.Concat(list("-tags=next_version"), nextVersion), needs: list("next release"),
 	},
 	{
-		name: "race", tier: rotation, part: 5, packages: concurrentPackages, whole: true, variant: true,
+		name: "race", tier: rotation, part: 3, packages: concurrentPackages, whole: true, variant: true,
 		flags: list("-race", "-short", "-parallel=4"), goTest: withCgo,
 	},
-	{name: "debezium", tier: rotation, part: 6, packages: list("integration/debezium"), needs: list("kafka", "postgres", "debezium")},
-	{name: "registry", tier: rotation, part: 5, packages: list("integration/apicurio"), needs: list("apicurio", "formats")},
+	{name: "debezium", tier: rotation, part: 14, packages: list("integration/debezium"), needs: list("kafka", "postgres", "debezium")},
+	{name: "registry", tier: rotation, part: 7, packages: list("integration/apicurio"), needs: list("apicurio", "formats")},
 	{
-		name: "postgres", tier: rotation, part: 8, packages: list("integration/e2e/connectors"), tests: "^TestFollow_Application", variant: true,
+		name: "postgres", tier: rotation, part: 9, packages: list("integration/e2e/connectors"), tests: "^TestFollow_Application", variant: true,
 		needs: cluster, goTest: newestPostgres,
 	},
-	{name: "postgres", tier: rotation, part: 8, packages: list("internal/sql/expr"), tests: "^TestOracle", variant: true, goTest: newestPostgres},
+	{name: "postgres", tier: rotation, part: 9, packages: list("internal/sql/expr"), tests: "^TestOracle", variant: true, goTest: newestPostgres},
 	{
-		name: "postgres", tier: rotation, part: 8, packages: list("integration/e2e/sql"), tests: "^TestExtensions_", variant: true,
+		name: "postgres", tier: rotation, part: 9, packages: list("integration/e2e/sql"), tests: "^TestExtensions_", variant: true,
 		needs: list("programs"), goTest: list("scripts/postgres-newest.sh", "--extensions", "go", "test"),
 	},
 	{
-		name: "topics", tier: rotation, part: 6, packages: list("integration/e2e/sql"), tests: "^TestTopics_", variant: true,
+		name: "topics", tier: rotation, part: 2, packages: list("integration/e2e/sql"), tests: "^TestTopics_", variant: true,
 		flags: list("-sql.topic-queries=15", "-sql.topic-seed=2"), env: list("HOLDFAST_TEST_PATIENCE=3m"), needs: list("programs", "kafka", "postgres"),
 	},
 	// Two schemas have both locales.

@@ -70,7 +70,7 @@ func TestGroups_HaveEveryClientOfTheConformanceKit(t *testing.T) {
 	}
 }
 
-func TestSample_AnyEightCommitsRunTheWholeRotation(t *testing.T) {
+func TestSample_ConsecutiveCommitsRunTheWholeRotation(t *testing.T) {
 	all := project(t)
 	for first := 1000; first < 1000+parts; first++ {
 		ran := map[string]bool{}
@@ -81,7 +81,7 @@ func TestSample_AnyEightCommitsRunTheWholeRotation(t *testing.T) {
 		}
 		for _, e := range all {
 			if e.group.tier == rotation && !ran[e.key()] {
-				t.Fatalf("eight commits from number %d on never run %s", first, e.key())
+				t.Fatalf("%d commits from number %d on never run %s", parts, first, e.key())
 			}
 		}
 	}
