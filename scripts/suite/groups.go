@@ -157,7 +157,7 @@ var rotationGroups = []group{
 		subtests: list("go-on-nodes", "python-on-nodes"), variant: true, needs: cluster,
 	},
 	{
-		name: "compat", tier: rotation, packages: list("compat/stores"), lock: "compat",
+		name: "compat", tier: rotation, packages: list("compat/stores"), lock: "compat", limit: 30 * time.Minute,
 		needs: slices.Concat(list("programs", "postgres"), clients),
 	},
 	{
