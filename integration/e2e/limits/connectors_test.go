@@ -42,7 +42,9 @@ func countRows(t *testing.T, c *harness.Cluster, dir string, f format.Format) (i
 
 func TestFiles_AreReadOnASmallNode(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
-	c := harness.Processes(t, harness.Options{Size: 1, Files: true, DataLimit: 256 << 20})
+	const limit = 256 << 20
+	c := harness.Processes(t, harness.Options{Size: 1, Files: true, DataLimit: limit})
+	peak := harness.WatchMemory(t, c.Pid(0))
 	directory := func(t *testing.T, name string) string {
 		dir := filepath.Join(c.FilesDir(), name)
 		require.NoError(t, os.Mkdir(dir, 0o700))
@@ -68,5 +70,9 @@ func TestFiles_AreReadOnASmallNode(t *testing.T) {
 	})
 	if status, ended := c.Ended(0); ended {
 		t.Fatalf("the node ended with status %d", status)
+	}
+	// Linux lets Go's heap grow past the limit, and only refuses the next small mapping. So a node above the limit may survive by luck.
+	if mapped := peak().Data; mapped > limit {
+		t.Errorf("the node has mapped %d MiB", mapped>>20)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -66,6 +67,17 @@ func TestParquet_EveryEncodingIsReadFromTheDisk(t *testing.T) {
 	}
 }
 
+// heapFallsTo waits, because text readers keep a spare buffer for a few seconds.
+func heapFallsTo(bytes int64) bool {
+	for range 120 {
+		if heap() <= bytes {
+			return true
+		}
+		time.Sleep(250 * time.Millisecond)
+	}
+	return false
+}
+
 func TestReader_AwaitsALargeRowAndGivesItsMemoryBack(t *testing.T) {
 	large := `{"a":"` + strings.Repeat(`x\"`, 2<<20) + `"}`
 	for _, name := range []string{"csv", "json", "parquet", "text"} {
@@ -85,8 +97,8 @@ func TestReader_AwaitsALargeRowAndGivesItsMemoryBack(t *testing.T) {
 				t.Errorf("%s: got %d bytes and %v", name, len(row), b.Holdings())
 			}
 		}
-		if held := heap() - before; name != "parquet" && held > 2<<20 { // Parquet has its page
-			t.Errorf("%s still holds %d bytes", name, held)
+		if name != "parquet" && !heapFallsTo(before+2<<20) { // Parquet has its page
+			t.Errorf("%s still holds %d bytes", name, heap()-before)
 		}
 		if _, err := r.Next(); !errors.Is(err, io.EOF) {
 			t.Errorf("%s ends with %v", name, err)

@@ -52,14 +52,13 @@ func Open(f rows.File, s ReadSettings) (*Input, error) {
 
 // More extends Data or sets EOF. It returns rows.ErrTooLarge if Data already exceeds the limit of a record.
 func (in *Input) More() error {
-	const most = rows.MaxRecord + len("\r\n")
-	if len(in.Data) >= most {
+	if len(in.Data) >= largestBuffer {
 		return rows.ErrTooLarge
 	}
 	if in.err != nil {
 		return in.err
 	}
-	window, err := in.grow(min(max(blockSize, 4*len(in.Data)), most))
+	window, err := in.grow(min(max(blockSize, 4*len(in.Data)), largestBuffer))
 	if err != nil {
 		return err
 	}
@@ -88,12 +87,14 @@ func (in *Input) grow(size int) ([]byte, error) {
 	fill := min(len(in.Data)+beyond(len(in.Data)), size)
 	if fill <= len(in.buffer) {
 		size = len(in.buffer)
+	} else if size > largestBuffer*3/4 { // or the largest buffer would follow one of nearly its size
+		size = largestBuffer
 	}
 	if err := in.file.Memory.Await(2 * int64(size)); err != nil { // for the text and its row
 		return nil, err
 	}
 	if size > len(in.buffer) {
-		in.buffer = make([]byte, size)
+		in.buffer = newBuffer(size)
 	}
 	return in.buffer[:fill], nil
 }
@@ -109,7 +110,9 @@ func (in *Input) shrink() bool {
 	if len(in.Data) > beyond(len(in.buffer)) {
 		return false
 	}
-	in.Data, in.buffer, in.large = slices.Clone(in.Data), nil, false
+	in.Data = slices.Clone(in.Data)
+	releaseBuffer(in.buffer)
+	in.buffer, in.large = nil, false
 	return in.file.Memory.Await(0) == nil
 }
 
