@@ -54,7 +54,8 @@ func (x *Crashes) KillAt(p crashpoint.Point, do func()) {
 }
 
 // Begin starts the job, with two processes. With an exactly-once sink the first node that
-// has marked its beginning dies, and so does the first that has recorded it.
+// has marked its beginning dies, and so does the first that has recorded it. Both may be hosts, so
+// call WaitProgress before harming another node: a third lost host would suspend the job.
 func (x *Crashes) Begin() {
 	x.T.Helper()
 	x.atStart([]crashpoint.Point{crashpoint.BeginningWritten, crashpoint.OpenedRecorded})

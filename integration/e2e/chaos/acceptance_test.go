@@ -63,6 +63,7 @@ func TestKafkaToKafka_Zombies(t *testing.T) {
 	} {
 		t.Run(guarantee, func(t *testing.T) {
 			x, stop := crashes(t, "filesystem", func(x *chaos.Crashes) { x.Job.Guarantee = guarantee })
+			x.WaitProgress()
 			for _, p := range points {
 				zombies(t, x, string(p), func() { x.Round(p, crashpoint.Stop) })
 			}

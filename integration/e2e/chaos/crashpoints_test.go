@@ -45,6 +45,7 @@ func TestCrashPoints(t *testing.T) {
 func crashRun(t *testing.T, c *harness.Cluster, k *kafka.Cluster, control *crashpoint.Control, backend string, actions []crashpoint.Action) {
 	x := crashJob(t, c, k, control, backend)
 	stop := x.Feed.Flow(3, 20*time.Millisecond)
+	x.WaitProgress()
 	for _, p := range crashpoint.Recurring() {
 		if p == crashpoint.UploadDone && backend == "memory" || x.Job.Guarantee != job.ExactlyOnce && !slices.Contains(crashpoint.OfCheckpoints(), p) {
 			continue // its snapshots are in the log, or nobody publishes
