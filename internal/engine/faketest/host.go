@@ -211,14 +211,15 @@ func (s *Stream) Echo() {
 // StopEcho lets heartbeats go unanswered from now on.
 func (s *Stream) StopEcho() { s.echo.Store(false) }
 
-// Welcome sends a Welcome with short intervals. Fields that are set in w override these defaults.
+// Welcome sends a Welcome with frequent heartbeats and a long session timeout, because counting instructions freezes the host for many
+// seconds. Fields that are set in w override these defaults.
 func (s *Stream) Welcome(w *holdfastv1.Welcome) {
 	s.t.Helper()
 	if w == nil {
 		w = &holdfastv1.Welcome{}
 	}
 	if w.HeartbeatIntervalMs == 0 {
-		w.HeartbeatIntervalMs, w.SessionTimeoutMs = 20, 10000
+		w.HeartbeatIntervalMs, w.SessionTimeoutMs = 20, 600_000
 	}
 	w.NodeId, w.SessionId = "node", "session"
 	s.Send(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_Welcome{Welcome: w}})
