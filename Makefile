@@ -113,7 +113,7 @@ test: needs-test ## the tests that find most, with one real Kafka; TEST_ARGS=-co
 	$(call suite,test)
 
 .PHONY: verify
-verify: needs-test ## what CI runs: also linters, models, the clients, the rolling upgrade, and a sixteenth of the rest
+verify: needs-test ## what CI runs: also linters, the clients, the rolling upgrade, and a sixteenth of the rest
 	$(call suite,verify)
 
 .PHONY: test-changed
@@ -335,10 +335,14 @@ bench-large-state: ## recovery, checkpoints and throughput with up to 12 GB of s
 
 .PHONY: lint
 lint: $(TOOLS)/golangci-lint ## vet, staticcheck and the few others of .golangci.yml; planted bugs still apply, figures match their results
-	$(LINT_ENV) scripts/lint-go.sh $(TOOLS)/golangci-lint
+	$(LINT_ENV) scripts/lint-go.sh $(TOOLS)/golangci-lint .
 	git ls-files -z '*.go' | xargs -0 go run ./scripts/statements --
 	scripts/planted.sh check
 	scripts/figures.py --check
+
+.PHONY: lint-librdkafka
+lint-librdkafka: $(TOOLS)/golangci-lint ## the linters on the module that needs cgo
+	CGO_ENABLED=1 $(LINT_ENV) scripts/lint-go.sh $(TOOLS)/golangci-lint clients/go/kafka/librdkafka
 
 .PHONY: check-modules
 check-modules: ## a user's program downloads few modules, and `go install` finds the commands

@@ -18,4 +18,4 @@ test-packages: packages $(TOOLS)/promtool ## as root: the .deb and the .rpm in a
 
 .PHONY: lint-packages
 lint-packages: $(TOOLS)/golangci-lint ## the linters on the module in packaging/
-	cd packaging && $(LINT_ENV) $(CURDIR)/$(TOOLS)/golangci-lint run ./...
+	$(LINT_ENV) scripts/lint-go.sh $(TOOLS)/golangci-lint packaging

@@ -115,3 +115,13 @@ func parseDiff(diff string) changes {
 func (c changes) touch(t goTest) bool {
 	return slices.ContainsFunc(c[t.file], func(r lineRange) bool { return r.first <= t.lastLine && r.last >= t.firstLine })
 }
+
+// reach reports whether a changed file is top or lies below it.
+func (c changes) reach(top string) bool {
+	for file := range c {
+		if isWithin(file, top) {
+			return true
+		}
+	}
+	return false
+}

@@ -38,6 +38,8 @@ type group struct {
 	tier tier
 	// part, from 1 to parts, keeps a group with a costly set-up in one part of the rotation. By default its tests are spread.
 	part int
+	// watches has paths whose change makes a group of the rotation run outside its part, whatever it costs.
+	watches []string
 	// needs names the set-ups that must be done first.
 	needs []string
 	// env has defaults; a variable that the caller has set wins.

@@ -114,8 +114,8 @@ var commitGroups = []group{
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
 	{
-		name: "lint", tier: everyCommit, command: "make lint lint-packages", needs: list("compile", "linter"), inputs: list("."),
-		background: true, limit: time.Hour,
+		name: "lint", tier: everyCommit, command: "make lint", needs: list("compile", "linter"), inputs: list("."),
+		lock: "linter", background: true, limit: time.Hour,
 	},
 	{
 		name: "protos", tier: everyCommit, command: "make check-proto proto-breaking", needs: list("buf"),
@@ -125,7 +125,6 @@ var commitGroups = []group{
 		name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples",
 		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
 	},
-	{name: "model", tier: everyCommit, command: "make model", inputs: list("docs/internals/model"), background: true, limit: time.Hour},
 	{
 		name: "site", tier: everyCommit, command: "make site", variant: true, needs: slices.Concat(list("compile"), clients),
 		inputs: slices.Concat(clientInputs, list("site", "cmd", "CHANGELOG.md", "CONTRIBUTING.md")),
@@ -143,6 +142,18 @@ var sqlInputs = list("stateserver/connector", "internal/rows", "internal/sql", "
 var clientInputs = list("clients", "proto", "compat", "docs", "examples", "internal/rows", "README.md")
 
 var rotationGroups = []group{
+	{
+		name: "model", tier: rotation, part: 15, command: "make model", inputs: list("docs/internals/model"),
+		watches: list("docs/internals/model"), background: true, limit: time.Hour,
+	},
+	{
+		name: "lint-packages", tier: rotation, part: 11, command: "make lint-packages", needs: list("compile", "linter"), inputs: list("."),
+		watches: list("packaging", ".golangci.yml"), lock: "linter", background: true, limit: time.Hour,
+	},
+	{
+		name: "lint-librdkafka", tier: rotation, part: 12, command: "make lint-librdkafka", needs: list("compile", "linter"), inputs: list("."),
+		watches: list("clients/go/kafka", ".golangci.yml"), lock: "linter", background: true, limit: time.Hour,
+	},
 	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres"), limit: 30 * time.Minute},
 	{
 		name: "served", tier: rotation, part: 10, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,

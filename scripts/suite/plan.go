@@ -105,10 +105,12 @@ func sampleOfCommit(all []entry, o options) (chosen, repeated []entry, err error
 
 func partOfCommit(number int) int { return number%parts + 1 }
 
-// sample returns one part of the rotation, and from the other parts what the changes are most likely to break.
+// sample returns one part of the rotation and the groups that watch a changed path. From the rest it adds what the changes are most
+// likely to break.
 func sample(all []entry, changed changes, graph imports, part int) []entry {
-	due := filter(all, func(e entry) bool { return e.group.tier == rotation && e.part() == part })
-	others := filter(all, func(e entry) bool { return e.group.tier == rotation && e.part() != part })
+	isDue := func(e entry) bool { return e.part() == part || slices.ContainsFunc(e.group.watches, changed.reach) }
+	due := filter(all, func(e entry) bool { return e.group.tier == rotation && isDue(e) })
+	others := filter(all, func(e entry) bool { return e.group.tier == rotation && !isDue(e) })
 	return append(due, mostAffected(others, changed, graph, part, affectedSeconds)...)
 }
 

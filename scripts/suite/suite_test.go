@@ -87,6 +87,25 @@ func TestSample_ConsecutiveCommitsRunTheWholeRotation(t *testing.T) {
 	}
 }
 
+func TestSample_HasTheGroupsThatWatchAChange(t *testing.T) {
+	watchers := filter(project(t), func(e entry) bool { return e.group.watches != nil })
+	for file, want := range map[string][]string{
+		"docs/internals/model/time_model.py": {"model"},
+		"packaging/go.mod":                   {"lint-packages"},
+		librdkafka + "/go.mod":               {"lint-librdkafka"},
+		".golangci.yml":                      {"lint-packages", "lint-librdkafka"},
+		"raftstore/logcache.go":              nil,
+	} {
+		var got []string
+		for _, e := range sample(watchers, changes{file: nil}, nil, 1) {
+			got = append(got, e.group.name)
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("a change in %s runs %v, want %v", file, got, want)
+		}
+	}
+}
+
 func TestPlan_DropsAVariantOnlyForAnOriginalOfALaterTier(t *testing.T) {
 	all, err := named(project(t), list("test-all"))
 	require.NoError(t, err)
