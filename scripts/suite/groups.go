@@ -110,7 +110,7 @@ var commitGroups = []group{
 		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_SQLWorks$", variant: true,
 		needs: list("programs", "kafka", "postgres"), inputs: list("README.md", "docs", "integration/e2e/testdata"),
 	},
-	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("python"), inputs: clientInputs},
+	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("compile", "python"), inputs: clientInputs},
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
 	{
