@@ -113,7 +113,7 @@ test: needs-test ## the tests that find most, with one real Kafka; TEST_ARGS=-co
 	$(call suite,test)
 
 .PHONY: verify
-verify: needs-test ## what CI runs: also linters, the clients, the rolling upgrade, and a sixteenth of the rest
+verify: needs-test ## what CI runs: also linters, the clients, the rolling upgrade, and a part of the rest
 	$(call suite,verify)
 
 .PHONY: test-changed

@@ -21,6 +21,10 @@ var (
 		"integration/generated/reference", "integration/e2e/connectors/ledger")
 	// postgresPackages start so many servers that they take a third of the time of all unit tests.
 	postgresPackages = list("stateserver/connector/postgres/...")
+	// slowPackages have the other unit tests that take longest to compile or to run.
+	slowPackages = list("clients/go", "clients/go/kafka", "cmd/holdfast-bench/...", "integration/nexmark/...", "internal/engine/provisional",
+		"internal/rows/fileformat", "internal/sql/expr", "stateserver/access", "stateserver/backend/example/...", "stateserver/backend/rocksdb",
+		"stateserver/backup", "stateserver/connector/filesystem/...", "stateserver/daemon")
 	// concurrentPackages run under the race detector.
 	concurrentPackages = list("internal/engine/slot", "stateserver/stream", "stateserver/exchange", "raftstore")
 )
@@ -55,14 +59,14 @@ var quickGroups = []group{
 		tests: "^Test(Process_Kills|DeadLetters|Sink_ExactlyOnce|Pages_(Links|NoSQL|Tutorial).*|OurCommands)$",
 	},
 	{
-		name: "integration", tier: quick, packages: list("integration", "integration/sources", "integration/sinks"), needs: list("postgres", "formats"),
+		name: "integration", tier: quick, packages: list("integration"), needs: list("postgres", "formats"),
 		tests: "^Test(Imports|Results_|LeaderKill|HostKill_Resumes|OperatorKill_GoesOn|AllNodesRestart|BoundedSource|Kinds_Filesystem|" +
 			"OperatorStates_Memory|Sink_ExactlyOnce|StopWithSavepoint_Filesystem|Membership_ReplaceNode|BadInput_Calls|TLS_LeaderKill|KeyBy_Counts|" +
-			"Shuffle_(BadGraphs|Completed)|Files_(ASecondRun|DeadLetters|Watched)|K18|Postgres_Outage)",
+			"Shuffle_(BadGraphs|Completed))",
 	},
 	{
-		name: "unit", tier: quick, packages: slices.Concat(unitPackages, oracles), except: postgresPackages, whole: true, variant: true,
-		flags: list("-short", "-parallel=4"), needs: list("postgres", "formats"),
+		name: "unit", tier: quick, packages: slices.Concat(unitPackages, oracles), except: slices.Concat(postgresPackages, slowPackages),
+		whole: true, variant: true, flags: list("-short", "-parallel=4"), needs: list("postgres", "formats"),
 	},
 }
 
@@ -87,21 +91,18 @@ var commitGroups = []group{
 		needs: slices.Concat(list("programs", "last release", "postgres"), clients),
 	},
 	{
-		name: "unit", tier: everyCommit, packages: postgresPackages, whole: true, variant: true, flags: list("-short", "-parallel=4"),
-		needs: list("postgres"), inputs: sqlInputs,
+		name: "integration", tier: everyCommit, packages: list("integration/sources", "integration/sinks"), needs: list("postgres", "formats"),
+		tests: "^Test(Files_(ASecondRun|DeadLetters|Watched)|K18|Postgres_Outage)",
 	},
 	{
-		name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go", "python"),
-		flags: list("-parallel=4"), needs: list("python"), env: list("HOLDFAST_CONFORMANCE=go,python"),
+		name: "unit", tier: everyCommit, packages: slowPackages, whole: true, variant: true, flags: list("-short", "-parallel=4"),
+		needs: list("postgres", "formats"),
 	},
 	{
-		name: "conformance", tier: everyCommit, packages: list("clients/conformance/simple"), subtests: list("java", "typescript"),
-		flags: list("-parallel=4"), needs: list("java", "typescript"), env: list("HOLDFAST_CONFORMANCE=java,typescript"),
+		name: "conformance", tier: everyCommit, packages: list("clients/conformance/protocol"), subtests: list("go"),
+		flags: list("-parallel=4"), env: list("HOLDFAST_CONFORMANCE=go"),
 	},
-	{
-		name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"),
-		subtests: list("go", "python", "java", "typescript"), needs: cluster,
-	},
+	{name: "conformance", tier: everyCommit, packages: list("clients/conformance/semantics"), subtests: list("go"), needs: cluster},
 	{
 		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_CommandsWork$", variant: true,
 		needs: cluster, inputs: list("README.md", "docs", "cmd", "integration/e2e/testdata"),
@@ -110,7 +111,6 @@ var commitGroups = []group{
 		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_SQLWorks$", variant: true,
 		needs: list("programs", "kafka", "postgres"), inputs: list("README.md", "docs", "integration/e2e/testdata"),
 	},
-	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("compile", "python"), inputs: clientInputs},
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
 	{
@@ -124,10 +124,6 @@ var commitGroups = []group{
 	{
 		name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples",
 		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
-	},
-	{
-		name: "site", tier: everyCommit, command: "make site", variant: true, needs: slices.Concat(list("compile"), clients),
-		inputs: slices.Concat(clientInputs, list("site", "cmd", "CHANGELOG.md", "CONTRIBUTING.md")),
 	},
 	{name: "modules", tier: everyCommit, command: "make check-modules", variant: true, inputs: list("go.mod", "clients/go", "scripts/modules.txt")},
 	{
@@ -154,13 +150,38 @@ var rotationGroups = []group{
 		name: "lint-librdkafka", tier: rotation, part: 12, command: "make lint-librdkafka", needs: list("compile", "linter"), inputs: list("."),
 		watches: list("clients/go/kafka", ".golangci.yml"), lock: "linter", background: true, limit: time.Hour,
 	},
+	{
+		name: "unit", tier: rotation, packages: postgresPackages, whole: true, flags: list("-parallel=4"), needs: list("postgres", "formats"),
+		watches: list("stateserver/connector/postgres", "go.mod"),
+	},
+	{
+		name: "python", tier: rotation, command: "make -C clients/python test", needs: list("compile", "python"), inputs: clientInputs,
+		watches: list("clients/python", "proto"),
+	},
+	{
+		name: "conformance", tier: rotation, packages: list("clients/conformance/protocol"), tests: "^TestProtocol$", subtests: list("python"),
+		variant: true, flags: list("-parallel=4"), needs: list("python"), env: list("HOLDFAST_CONFORMANCE=python"),
+		watches: list("clients/conformance", "clients/python", "proto"),
+	},
+	{
+		name: "conformance", tier: rotation, packages: list("clients/conformance/simple"), subtests: list("java", "typescript"),
+		flags: list("-parallel=4"), needs: list("java", "typescript"), env: list("HOLDFAST_CONFORMANCE=java,typescript"),
+		watches: list("clients/conformance", "clients/java", "clients/typescript", "proto", "stateserver/runner"),
+	},
+	{
+		name: "conformance", tier: rotation, packages: list("clients/conformance/semantics"), subtests: clients, variant: true, needs: cluster,
+		watches: list("clients/conformance", "clients/python", "clients/java", "clients/typescript", "proto", "stateserver/runner"),
+	},
 	{name: "sql", tier: rotation, packages: list("integration/sqlcheck"), whole: true, needs: list("postgres"), limit: 30 * time.Minute},
 	{
 		name: "served", tier: rotation, part: 10, packages: list("integration/e2e/operating"), tests: "^TestServed$", variant: true,
 		flags: list("-histories=8", "-seed=3", "-parallel=4"), needs: list("programs", "postgres"),
 	},
 	{name: "pages", tier: rotation, packages: list("integration/e2e"), tests: "^TestPages_(CommandsWork|SQLWorks)$", needs: cluster},
-	{name: "site", tier: rotation, part: 9, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
+	{
+		name: "site", tier: rotation, part: 9, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list("."),
+		watches: list("site"),
+	},
 	{name: "modules", tier: rotation, part: 9, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
 	{

@@ -51,19 +51,19 @@ func TestGroups_HaveEveryClientOfTheConformanceKit(t *testing.T) {
 	require.NoError(t, err)
 	var languages []struct{ Name, Mode string }
 	require.NoError(t, json.Unmarshal(text, &languages))
-	run := keys(filter(all, func(e entry) bool { return e.group.tier <= everyCommit || e.group.variant }))
 	levels := map[string][]string{
 		"full":     {"protocol TestProtocol", "semantics TestSemantics"},
 		"simple":   {"simple TestSimple", "semantics TestSemantics"},
 		"on-nodes": {"semantics TestSemantics"},
 	}
 	for _, l := range languages {
-		variant := ""
-		if l.Mode == "on-nodes" { // a second mode of a client that each commit tests already
-			variant = " (" + rotation.String() + ")"
-		}
+		// CI tests a client at least whenever it changes. For its second mode, the rotation is enough.
+		run := keys(filter(all, func(e entry) bool {
+			return e.group.tier <= everyCommit || slices.Contains(e.group.watches, "clients/"+l.Name) || l.Mode == "on-nodes"
+		}))
 		for _, level := range levels[l.Mode] {
-			if key := "conformance clients/conformance/" + level + "/" + l.Name + variant; !slices.Contains(run, key) {
+			key := "conformance clients/conformance/" + level + "/" + l.Name
+			if !slices.Contains(run, key) && !slices.Contains(run, key+" (rotation)") {
 				t.Errorf("CI does not run %q often enough", key)
 			}
 		}
@@ -90,16 +90,22 @@ func TestSample_ConsecutiveCommitsRunTheWholeRotation(t *testing.T) {
 func TestSample_HasTheGroupsThatWatchAChange(t *testing.T) {
 	watchers := filter(project(t), func(e entry) bool { return e.group.watches != nil })
 	for file, want := range map[string][]string{
-		"docs/internals/model/time_model.py": {"model"},
-		"packaging/go.mod":                   {"lint-packages"},
-		librdkafka + "/go.mod":               {"lint-librdkafka"},
-		".golangci.yml":                      {"lint-packages", "lint-librdkafka"},
-		"raftstore/logcache.go":              nil,
+		"docs/internals/model/time_model.py":  {"model"},
+		"packaging/go.mod":                    {"lint-packages"},
+		librdkafka + "/go.mod":                {"lint-librdkafka"},
+		".golangci.yml":                       {"lint-packages", "lint-librdkafka"},
+		"clients/python/pyproject.toml":       {"python", "conformance"},
+		"stateserver/runner/runner.go":        {"conformance"},
+		"stateserver/connector/postgres/a.go": {"unit"},
+		"site/Makefile":                       {"site"},
+		"raftstore/logcache.go":               nil,
 	} {
+		const noPart = 0
 		var got []string
-		for _, e := range sample(watchers, changes{file: nil}, nil, 1) {
+		for _, e := range sample(watchers, changes{file: nil}, nil, noPart) {
 			got = append(got, e.group.name)
 		}
+		got = slices.Compact(got)
 		if !slices.Equal(got, want) {
 			t.Errorf("a change in %s runs %v, want %v", file, got, want)
 		}
