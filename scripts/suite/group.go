@@ -30,7 +30,7 @@ func (t tier) String() string {
 }
 
 // parts is the number of consecutive commits that run the whole rotation together.
-const parts = 16
+const parts = 32
 
 // group is a set of Go tests that run in the same way, or one command. Several groups may share a name.
 type group struct {
