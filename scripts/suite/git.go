@@ -45,7 +45,10 @@ func commitNumber() (int, error) {
 	return strconv.Atoi(out)
 }
 
-// defaultBase returns the commit since which changes count: where the branch left origin/main. On main itself that is a day before
+// pushSeconds is how far back the commits of one push to main usually go.
+const pushSeconds = 6 * 60 * 60
+
+// defaultBase returns the commit since which changes count: where the branch left origin/main. On main itself that is pushSeconds before
 // HEAD, or the last release if that is newer.
 func defaultBase(lastRelease string) (string, error) {
 	head, err := output("git", "log", "-1", "--format=%H %ct")
@@ -60,14 +63,14 @@ func defaultBase(lastRelease string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	dayBefore, err := output("git", "rev-list", "-1", "--first-parent", fmt.Sprint("--before=", committed-24*60*60), "HEAD")
+	earlier, err := output("git", "rev-list", "-1", "--first-parent", fmt.Sprint("--before=", committed-pushSeconds), "HEAD")
 	if err != nil {
 		return "", err
 	}
-	if _, err := output("git", "merge-base", "--is-ancestor", lastRelease, dayBefore); err != nil {
+	if _, err := output("git", "merge-base", "--is-ancestor", lastRelease, earlier); err != nil {
 		return lastRelease, nil
 	}
-	return dayBefore, nil
+	return earlier, nil
 }
 
 type lineRange struct{ first, last int }
