@@ -119,10 +119,10 @@ func (c changes) touch(t goTest) bool {
 	return slices.ContainsFunc(c[t.file], func(r lineRange) bool { return r.first <= t.lastLine && r.last >= t.firstLine })
 }
 
-// reach reports whether a changed file is top or lies below it.
+// reach reports whether a changed file is top or lies below it. Markdown does not count.
 func (c changes) reach(top string) bool {
 	for file := range c {
-		if isWithin(file, top) {
+		if isWithin(file, top) && !strings.HasSuffix(file, ".md") {
 			return true
 		}
 	}

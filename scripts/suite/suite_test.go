@@ -98,6 +98,7 @@ func TestSample_HasTheGroupsThatWatchAChange(t *testing.T) {
 		"stateserver/runner/runner.go":        {"conformance"},
 		"stateserver/connector/postgres/a.go": {"unit"},
 		"site/Makefile":                       {"site"},
+		"clients/conformance/DESIGN.md":       nil,
 		"raftstore/logcache.go":               nil,
 	} {
 		const noPart = 0
