@@ -111,6 +111,7 @@ var commitGroups = []group{
 		name: "pages", tier: everyCommit, packages: list("integration/e2e"), tests: "^TestPages_SQLWorks$", variant: true,
 		needs: list("programs", "kafka", "postgres"), inputs: list("README.md", "docs", "integration/e2e/testdata"),
 	},
+	{name: "python", tier: everyCommit, command: "make -C clients/python test", needs: list("compile", "python"), inputs: clientInputs},
 	{name: "java", tier: everyCommit, command: "make -C clients/java test", needs: list("java"), inputs: clientInputs},
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
 	{
@@ -124,6 +125,10 @@ var commitGroups = []group{
 	{
 		name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples",
 		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
+	},
+	{
+		name: "site", tier: everyCommit, command: "make site", variant: true, needs: slices.Concat(list("compile"), clients),
+		inputs: slices.Concat(clientInputs, list("site", "cmd", "CHANGELOG.md", "CONTRIBUTING.md")),
 	},
 	{name: "modules", tier: everyCommit, command: "make check-modules", variant: true, inputs: list("go.mod", "clients/go", "scripts/modules.txt")},
 	{
@@ -152,11 +157,7 @@ var rotationGroups = []group{
 	},
 	{
 		name: "unit", tier: rotation, packages: postgresPackages, whole: true, flags: list("-parallel=4"), needs: list("postgres", "formats"),
-		watches: list("stateserver/connector/postgres", "go.mod"),
-	},
-	{
-		name: "python", tier: rotation, command: "make -C clients/python test", needs: list("compile", "python"), inputs: clientInputs,
-		watches: list("clients/python", "proto"),
+		watches: sqlInputs,
 	},
 	{
 		name: "conformance", tier: rotation, packages: list("clients/conformance/protocol"), tests: "^TestProtocol$", subtests: list("python"),
@@ -178,10 +179,7 @@ var rotationGroups = []group{
 		flags: list("-histories=8", "-seed=3", "-parallel=4"), needs: list("programs", "postgres"),
 	},
 	{name: "pages", tier: rotation, packages: list("integration/e2e"), tests: "^TestPages_(CommandsWork|SQLWorks)$", needs: cluster},
-	{
-		name: "site", tier: rotation, part: 9, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list("."),
-		watches: list("site"),
-	},
+	{name: "site", tier: rotation, part: 9, command: "make site", needs: slices.Concat(list("compile"), clients), inputs: list(".")},
 	{name: "modules", tier: rotation, part: 9, command: "make check-modules", inputs: list(".")},
 	{name: "generated", tier: rotation, packages: list("integration/generated"), needs: slices.Concat(list("postgres", "formats"), clients)},
 	{

@@ -94,10 +94,10 @@ func TestSample_HasTheGroupsThatWatchAChange(t *testing.T) {
 		"packaging/go.mod":                    {"lint-packages"},
 		librdkafka + "/go.mod":                {"lint-librdkafka"},
 		".golangci.yml":                       {"lint-packages", "lint-librdkafka"},
-		"clients/python/pyproject.toml":       {"python", "conformance"},
+		"clients/python/pyproject.toml":       {"conformance"},
 		"stateserver/runner/runner.go":        {"conformance"},
 		"stateserver/connector/postgres/a.go": {"unit"},
-		"site/Makefile":                       {"site"},
+		"internal/rows/a.go":                  {"unit"},
 		"clients/conformance/DESIGN.md":       nil,
 		"raftstore/logcache.go":               nil,
 	} {
