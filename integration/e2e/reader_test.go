@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"syscall"
 	"testing"
 	"time"
@@ -96,9 +97,19 @@ func (r *reader) write(b *block) {
 	require.NoError(r.t, err)
 }
 
+var (
+	compilesGo = regexp.MustCompile(`\bgo (build|vet)\b`)
+	// compiling makes pages take turns. Side by side, each would compile the Go client, because neither finds it in the cache yet.
+	compiling sync.Mutex
+)
+
 // run runs a block to its end, and again until it prints what the page shows.
 func (r *reader) run(b *block) {
 	r.t.Helper()
+	if compilesGo.MatchString(b.text) {
+		compiling.Lock()
+		defer compiling.Unlock()
+	}
 	began := time.Now()
 	harness.Until(r.t, "the commands of "+b.place, func() error {
 		out, err := r.shell(b.text)

@@ -119,10 +119,12 @@ func (c changes) touch(t goTest) bool {
 	return slices.ContainsFunc(c[t.file], func(r lineRange) bool { return r.first <= t.lastLine && r.last >= t.firstLine })
 }
 
-// reach reports whether a changed file is top or lies below it. Markdown does not count.
-func (c changes) reach(top string) bool {
+// reach reports whether a changed file is the watched path or lies below it. Markdown does not count.
+// A path such as a/**/*.go watches only the files with that extension.
+func (c changes) reach(watched string) bool {
+	top, extension, _ := strings.Cut(watched, "/**/*")
 	for file := range c {
-		if isWithin(file, top) && !strings.HasSuffix(file, ".md") {
+		if isWithin(file, top) && strings.HasSuffix(file, extension) && !strings.HasSuffix(file, ".md") {
 			return true
 		}
 	}

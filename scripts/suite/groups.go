@@ -116,7 +116,7 @@ var commitGroups = []group{
 	{name: "typescript", tier: everyCommit, command: "make -C clients/typescript test", needs: list("typescript"), inputs: clientInputs},
 	{
 		name: "lint", tier: everyCommit, command: "make lint", needs: list("compile", "linter"), inputs: list("."),
-		lock: "linter", background: true, limit: time.Hour,
+		lock: "checks", background: true, limit: time.Hour,
 	},
 	{
 		name: "protos", tier: everyCommit, command: "make check-proto proto-breaking", needs: list("buf"),
@@ -125,12 +125,17 @@ var commitGroups = []group{
 	{
 		name: "lint-clients", tier: everyCommit, command: "make lint-python lint-typescript lint-java lint-examples",
 		needs: list("buf", "recipes"), inputs: list("clients", "proto", "examples", "integration/nexmark", "tools"),
+		lock: "checks", background: true, limit: time.Hour,
 	},
 	{
 		name: "site", tier: everyCommit, command: "make site", variant: true, needs: slices.Concat(list("compile"), clients),
 		inputs: slices.Concat(clientInputs, list("site", "cmd", "CHANGELOG.md", "CONTRIBUTING.md")),
+		lock:   "checks", background: true, limit: time.Hour,
 	},
-	{name: "modules", tier: everyCommit, command: "make check-modules", variant: true, inputs: list("go.mod", "clients/go", "scripts/modules.txt")},
+	{
+		name: "modules", tier: everyCommit, command: "make check-modules", variant: true, inputs: list("go.mod", "clients/go", "scripts/modules.txt"),
+		lock: "checks", background: true, limit: time.Hour,
+	},
 	{
 		name: "alerts", tier: everyCommit, command: "make check-alerts",
 		inputs: list("docs/alerts.yaml", "stateserver/daemon/testdata", "scripts/promtool.sh"),
@@ -149,11 +154,11 @@ var rotationGroups = []group{
 	},
 	{
 		name: "lint-packages", tier: rotation, part: 11, command: "make lint-packages", needs: list("compile", "linter"), inputs: list("."),
-		watches: list("packaging", ".golangci.yml"), lock: "linter", background: true, limit: time.Hour,
+		watches: list("packaging/**/*.go", "packaging/go.mod", ".golangci.yml"), lock: "checks", background: true, limit: time.Hour,
 	},
 	{
 		name: "lint-librdkafka", tier: rotation, part: 12, command: "make lint-librdkafka", needs: list("compile", "linter"), inputs: list("."),
-		watches: list("clients/go/kafka", ".golangci.yml"), lock: "linter", background: true, limit: time.Hour,
+		watches: list("clients/go/kafka", ".golangci.yml"), lock: "checks", background: true, limit: time.Hour,
 	},
 	{
 		name: "unit", tier: rotation, packages: postgresPackages, whole: true, flags: list("-parallel=4"), needs: list("postgres", "formats"),

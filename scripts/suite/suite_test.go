@@ -92,6 +92,8 @@ func TestSample_HasTheGroupsThatWatchAChange(t *testing.T) {
 	for file, want := range map[string][]string{
 		"docs/internals/model/time_model.py":  {"model"},
 		"packaging/go.mod":                    {"lint-packages"},
+		"packaging/new/a.go":                  {"lint-packages"},
+		"packaging/charts/a.yaml":             nil,
 		librdkafka + "/go.mod":                {"lint-librdkafka"},
 		".golangci.yml":                       {"lint-packages", "lint-librdkafka"},
 		"clients/python/pyproject.toml":       {"conformance"},
