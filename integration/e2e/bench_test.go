@@ -92,7 +92,8 @@ func TestBench_TLSOfTheShellIsNotForItsOwnNodes(t *testing.T) {
 	var r struct {
 		Counted uint64 `json:"counted_records"`
 	}
-	bench(t, &r, "count", "--keys", "100", "--warm-up", "1s", "--duration", "1s")
+	// The measurement fails without a completed checkpoint, so leave time for one even if the disk stalls.
+	bench(t, &r, "count", "--keys", "100", "--interval", "100ms", "--warm-up", "5s", "--duration", "1s")
 	if r.Counted == 0 {
 		t.Error("nothing was counted")
 	}
@@ -120,7 +121,7 @@ func TestBench_StateOnHosts(t *testing.T) {
 			Counted int64 `json:"counted_records"`
 		}
 	}
-	bench(t, &counted, "map", "--keys", "1000", "--interval", "100ms", "--warm-up", "1s", "--duration", "1s", "--rounds", "1")
+	bench(t, &counted, "map", "--keys", "1000", "--interval", "100ms", "--warm-up", "5s", "--duration", "1s", "--rounds", "1")
 	if len(counted.Rows) != 1 || counted.Rows[0].Ratio.Rounds != 1 || counted.Rows[0].Counted == 0 {
 		t.Errorf("map: %+v", counted)
 	}
