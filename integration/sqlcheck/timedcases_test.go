@@ -19,6 +19,7 @@ func TestTimed_WrittenCases(t *testing.T) {
 	d.aLookupHoldsTime()
 	d.differencesAndGeneratedColumnsAreTimes()
 	d.monthsMoveTheClockBack()
+	d.theClockPassesZero()
 }
 
 // event returns an event of the table a, at a time of one day.
@@ -130,5 +131,25 @@ func (d *database) monthsMoveTheClockBack() {
 		c.expect(fmt.Sprintf("(1, %d, '00:00')", count), 0)
 		c.job.Now = c.job.Now.Add(12 * time.Hour)
 		c.feedEvents()
+	}
+}
+
+// Rules Q25 and Q51: the start of the year 2000 is stored as 0. The seeds restart the job at different steps.
+func (d *database) theClockPassesZero() {
+	d.reset(timedSchema)
+	for query, values := range map[string][]int{
+		"SELECT 1 AS k, count(*), timestamptz '2024-01-01' FROM a WHERE at > now()":                 {1, 1, 0},
+		"SELECT 1 AS k, count(*) * extract(day FROM current_date), timestamptz '2024-01-01' FROM a": {31, 1, 2},
+	} {
+		for seed := range uint64(10) {
+			c := d.compare(seed, timedTopics+asView(query))
+			c.job.Now = time.Date(1999, time.December, 31, 0, 0, 0, 0, time.UTC)
+			c.feedEvents([]byte(`{"at":"2000-01-01 12:00"}`))
+			for _, v := range values {
+				c.expect(fmt.Sprintf("(1, %d, '00:00')", v), 0)
+				c.job.Now = c.job.Now.Add(24 * time.Hour)
+				c.feedEvents()
+			}
+		}
 	}
 }

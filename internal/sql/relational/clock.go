@@ -80,9 +80,9 @@ func (c *clock) start() error {
 	if c.current != nil {
 		return nil
 	}
-	last, err := c.last.get()
+	last, err := c.last.getOr(c.chain.host.Now())
 	if err == nil {
-		c.current, err = c.read(cmp.Or(last, c.chain.host.Now()))
+		c.current, err = c.read(last)
 	}
 	return err
 }

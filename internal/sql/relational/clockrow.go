@@ -32,7 +32,7 @@ func (*clockRow) process(int, []delta) error { return nil }
 
 func (c *clockRow) step(checkpoint uint64) error {
 	defer c.chain.meter.Restore(c.chain.meter.Used)
-	last, err := c.last.get()
+	last, err := c.last.getOr(value.MinusInfinity)
 	if err != nil {
 		return err
 	}

@@ -109,9 +109,15 @@ func (n number) sibling(name string, result int64) number {
 	return number{n.state, strconv.AppendInt([]byte(name+"-"), result, 10)}
 }
 
-func (n number) get() (int64, error) {
+func (n number) get() (int64, error) { return n.getOr(0) }
+
+// getOr returns `absent` if the number was never set.
+func (n number) getOr(absent int64) (int64, error) {
 	data, err := n.state.Get(n.key)
-	v, _ := binary.Varint(data) // 0 if there is none
+	if len(data) == 0 {
+		return absent, err
+	}
+	v, _ := binary.Varint(data)
 	return v, err
 }
 
