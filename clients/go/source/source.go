@@ -232,8 +232,8 @@ type EndWatcher interface {
 // GrowthWatcher is a [Reader] that notices new splits of its source sooner than the next discovery would. When the reader reports
 // new splits, event time stops until those splits have been discovered, so that their first records are not late.
 type GrowthWatcher interface {
-	// SplitsAdded reports whether the source has gained splits since the last call. It must not make network calls, and may be
-	// called concurrently with Poll.
+	// SplitsAdded reports whether the source may have gained splits since the last call. It must not make network calls, and may
+	// be called concurrently with Poll.
 	SplitsAdded() bool
 }
 

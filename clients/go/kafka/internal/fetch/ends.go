@@ -62,6 +62,7 @@ func (e *Ends) Add(splits []source.Split) {
 	defer e.mu.Unlock()
 	for _, sp := range splits {
 		e.ends = append(e.ends, &end{name: name{sp.Topic, int32(sp.Partition)}, leader: anyBroker})
+		e.partitions[sp.Topic] = max(e.partitions[sp.Topic], int(sp.Partition)+1)
 	}
 }
 
@@ -85,7 +86,8 @@ func (e *Ends) Recent(dst []int64, since time.Time) []int64 {
 	return dst
 }
 
-// Grown reports whether any of the splits' topics has gained partitions since the last call.
+// Grown reports whether any of the splits' topics may have gained partitions since the last call. At first, any partition above the
+// splits counts as new: another subtask may read it, but it may also have been added just after the discovery.
 func (e *Ends) Grown() bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -186,8 +188,9 @@ func (e *Ends) findLeaders(ctx context.Context, ends []*end) {
 
 // `count` records how many partitions a topic has. The caller holds mu.
 func (e *Ends) count(topic string, partitions int) {
-	if before := e.partitions[topic]; partitions > before {
-		e.partitions[topic], e.grown = partitions, e.grown || before > 0
+	if partitions > e.partitions[topic] {
+		e.partitions[topic] = partitions
+		e.grown = true
 	}
 }
 

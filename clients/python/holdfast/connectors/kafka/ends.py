@@ -42,12 +42,14 @@ class Ends:
             self._asked, self._open = time.monotonic(), self._client.listed(names, OffsetSpec.latest(), patience=PATIENCE)
             for name, answer in self._open.items():
                 answer.add_done_callback(partial(self._answered, name, self._asked))
-            self._count({topic for topic, _ in names})
+            self._count(names)
 
-    def _count(self, topics: Collection[str]) -> None:
-        """Asks how many partitions the topics have."""
+    def _count(self, names: Collection[Split]) -> None:
+        """Asks how many partitions the topics of the splits have."""
         if all(answer.done() for answer in self._described.values()):
-            self._described = self._client.describe(topics, PATIENCE)
+            for topic, partition in names:
+                self._partitions[topic] = max(self._partitions.get(topic, 0), partition + 1)
+            self._described = self._client.describe({topic for topic, _ in names}, PATIENCE)
             for topic, answer in self._described.items():
                 answer.add_done_callback(partial(self._counted, topic))
 
@@ -55,10 +57,12 @@ class Ends:
         before = self._partitions.get(topic, 0)
         if answer.exception() is None and len(answer.result().partitions) > before:
             self._partitions[topic] = len(answer.result().partitions)
-            self._grew += before > 0
+            self._grew += 1
 
     def grown(self) -> bool:
-        """Reports whether a topic has gained partitions since the last call. Only one thread may call this method."""
+        """Reports whether a topic may have gained partitions since the last call. At first, any partition above the splits counts
+        as new: another subtask may read it, but it may also have been added just after the discovery.
+        Only one thread may call this method."""
         told, self._told = self._told, self._grew
         return told != self._told
 
