@@ -6,6 +6,18 @@ root=$(cd "$here/../../.." && pwd)
 out=$root/build/generated/${2:?usage: run.sh build|start python|typescript|java}
 client=$root/clients/$2
 
+# Several test processes share an interpreter, so none may rewrite it while another starts it.
+if [ "$1" = build ]; then
+  mkdir -p "$root/build/generated"
+  exec 9>"$out.lock"
+  flock 9
+fi
+
+# is_stale PATH... succeeds if the interpreter is missing, or older than one of the paths.
+is_stale() {
+  [ -n "$(find "$here/run.sh" "$@" -newer "$out/.built" 2>&1)" ]
+}
+
 case $1-$2 in
   build-python)
     make -s -C "$root" venv-python
@@ -22,6 +34,7 @@ case $1-$2 in
     ;;
   build-typescript)
     make -s -C "$client" build
+    is_stale "$here/typescript" "$client/build/.compiled" || exit 0
     mkdir -p "$out/node_modules"
     ln -sfn "$client" "$out/node_modules/holdfast"
     echo '{"type": "module"}' >"$out/package.json"
@@ -29,11 +42,12 @@ case $1-$2 in
     cd "$out"
     "$client/node_modules/.bin/tsc" --strict --skipLibCheck --target es2023 --module nodenext \
       --typeRoots "$client/node_modules/@types" --types node interpreter.ts
+    touch "$out/.built"
     ;;
   start-typescript) exec node "$out/interpreter.js" ;;
   build-java)
     make -s -C "$client" ../../build/java/classes/.built
-    if [ -n "$(find "$here/java" "$root/build/java/classes/.built" -newer "$out/.built" 2>&1)" ]; then
+    if is_stale "$here/java" "$root/build/java/classes/.built"; then
       javac -J-XX:TieredStopAtLevel=1 -Xlint:all,-serial,-try -Werror -proc:none -d "$out" \
         -cp "$root/build/java/classes:$(<"$root/build/java/classpath")" "$here"/java/*.java
       touch "$out/.built"
