@@ -107,6 +107,11 @@ def refuse(context, reason, code=14, **metadata):
     context.abort(next(known for known in grpc.StatusCode if known.value[0] == code), "from the test")
 
 
+def only_asks_for_discovery(times):
+    """Most tests assign only some of a topic's partitions. The client may report the others at any moment."""
+    return times == pb.SourceTimes(fencing_token=times.fencing_token, splits_added=True)
+
+
 class HostStream:
     """The host's side of a stream. Heartbeats are answered by themselves."""
 
@@ -128,7 +133,7 @@ class HostStream:
                     for sample in message.heartbeat.samples:
                         self.samples.put(sample)
                     self.heartbeats.put(count := count + 1)
-                else:
+                elif not only_asks_for_discovery(message.source_times):
                     self.received.put(message)
         except grpc.RpcError:
             pass
