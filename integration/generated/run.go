@@ -414,6 +414,9 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 		if n == nil || want == reference.NoTime || n.Kind == job.Source && len(ack.GetPositions()) == 0 || !x.needsTime(*n) || x.Job.Hasty && !x.awaitsRows(round) {
 			continue
 		}
+		if ack.GetTimes().GetWatermarkMs() <= 0 { // the beginning of time would overflow below
+			return n.ID + " has no watermark yet"
+		}
 		got := ack.GetTimes().GetWatermarkMs() - job.Origin
 		if got < want || got > want && n.Timed() && !x.Job.Hasty {
 			return fmt.Sprintf("the watermark of %s is %d, want %d", n.ID, got, want)
