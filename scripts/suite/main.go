@@ -49,7 +49,7 @@ func parseOptions(args []string) (options, error) {
 	flags.BoolVar(&o.record, "record", false, "write the measured times to "+durationsFile)
 	flags.BoolVar(&o.resume, "resume", false, "leave out the jobs that have passed on the same files")
 	flags.IntVar(&o.lanes, "lanes", 0, "how many jobs run besides the linter and the models; by default one for each core, and more while cores are idle")
-	flags.IntVar(&o.part, "part", 0, "run this part of the rotation, from 1 to 8; verify chooses one by the commit")
+	flags.IntVar(&o.part, "part", 0, fmt.Sprintf("run this part of the rotation, from 1 to %d; verify chooses one by the commit", parts))
 	flags.StringVar(&o.base, "base", "", "the commit since which changes count for verify")
 	flags.StringVar(&o.lastRelease, "last-release", "HEAD", "the commit of the last release")
 	var goFlags []string

@@ -56,16 +56,20 @@ func (p *progress) ended(t *task, r result) {
 		p.printf("FAIL  %s (%.0f s); the whole output is in %s", r.title, r.wall.Seconds(), r.log)
 	}
 	for _, f := range r.failures {
-		fmt.Fprintf(p.out, "--- %s\n%s", f.name, excerpt(f.output, 30))
+		fmt.Fprintf(p.out, "--- %s\n%s", f.name, excerpt(f.output, 30, 30))
 	}
 }
 
-// excerpt returns the first and the last n lines. A test says first what is wrong, and a compiler or a linter last.
-func excerpt(lines []string, n int) string {
-	if len(lines) > 2*n {
-		lines = slices.Concat(lines[:n], []string{fmt.Sprintf("[%d more lines]\n", len(lines)-2*n)}, lines[len(lines)-n:])
+// excerpt returns some first and last lines. A test says first what is wrong, and a compiler or a linter last.
+func excerpt(lines []string, first, last int) string {
+	if omitted := len(lines) - first - last; omitted > 0 {
+		lines = slices.Concat(lines[:first], []string{fmt.Sprintf("[%d more lines]\n", omitted)}, lines[len(lines)-last:])
 	}
-	return strings.Join(lines, "")
+	text := strings.Join(lines, "")
+	if text != "" && !strings.HasSuffix(text, "\n") {
+		text += "\n"
+	}
+	return text
 }
 
 // summarize prints the times and counts of each group and all failures, and reports whether everything has passed.
@@ -91,7 +95,8 @@ func (p *progress) summarize() bool {
 	table.Flush()
 	for _, r := range p.results {
 		for _, f := range r.failures {
-			fmt.Fprintf(p.out, "FAIL %s (%s)\n", f.name, r.log)
+			// Often only the end of a run's output is kept.
+			fmt.Fprintf(p.out, "FAIL %s (%s)\n%s", f.name, r.log, excerpt(f.output, 12, 4))
 		}
 	}
 	if p.notRun > 0 {

@@ -263,6 +263,19 @@ func TestSchedule_KeepsToNeedsLocksAndLanes(t *testing.T) {
 	})
 }
 
+func TestSummary_SaysWhyATestHasFailed(t *testing.T) {
+	output := slices.Concat(list("got 1, want 2\n"), slices.Repeat(list("a line of a node\n"), 100), list("a line without its end"))
+	var out strings.Builder
+	p := newProgress(&out, nil)
+	p.results = []result{{log: "a.log", failures: []failure{{"TestSum", output}}}}
+	p.summarize()
+	for _, want := range list("FAIL TestSum (a.log)\ngot 1, want 2\n", "[86 more lines]\n", "without its end\n0 passed, 1 failed, 0 skipped\n") {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("the summary lacks %q:\n%s", want, &out)
+		}
+	}
+}
+
 func TestMemory_ForgetsAPassWhenAnInputChanges(t *testing.T) {
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
