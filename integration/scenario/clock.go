@@ -22,8 +22,9 @@ func ClockJumps(t *testing.T, c *harness.Cluster) {
 	failing := harness.NewFeed(t, 1, 10)
 	failing.Produce(500)
 	bad := failing.Operator("failing")
-	const failures = 4
-	bad.CheckpointMs, bad.Restart = 50, "fixed-delay:4:100"
+	// A third failure could suspend the job: how long a record has been failing is measured with the clocks of several hosts.
+	const failures = 2
+	bad.CheckpointMs, bad.Restart = 50, "fixed-delay:2:1000"
 	bad.FailAt, bad.FailFile = 300, filepath.Join(t.TempDir(), "failures")
 	writeNumber(t, bad.FailFile, failures)
 	harness.StartOperator(t, bad, c.Addresses())
