@@ -19,15 +19,18 @@ func ClockJumps(t *testing.T, c *harness.Cluster) {
 	cfg.CheckpointMs = 100
 	working := harness.StartOperator(t, cfg, c.Addresses())
 	c.WaitStatus("counter", holdfastv1.JobStatus_JOB_STATUS_RUNNING)
+	// A third failure could suspend a job: how long a record has been failing is measured with the clocks of several hosts.
+	const failures = 2
 	failing := harness.NewFeed(t, 1, 10)
 	failing.Produce(500)
-	bad := failing.Operator("failing")
-	// A third failure could suspend the job: how long a record has been failing is measured with the clocks of several hosts.
-	const failures = 2
-	bad.CheckpointMs, bad.Restart = 50, "fixed-delay:2:1000"
-	bad.FailAt, bad.FailFile = 300, filepath.Join(t.TempDir(), "failures")
-	writeNumber(t, bad.FailFile, failures)
-	harness.StartOperator(t, bad, c.Addresses())
+	strategies := map[string]string{"failing-fast": "fixed-delay:2:100", "failing-slowly": "fixed-delay:2:1000"}
+	for name, strategy := range strategies {
+		bad := failing.Operator(name)
+		bad.CheckpointMs, bad.Restart = 50, strategy
+		bad.FailAt, bad.FailFile = 300, filepath.Join(t.TempDir(), "failures")
+		writeNumber(t, bad.FailFile, failures)
+		harness.StartOperator(t, bad, c.Addresses())
+	}
 	for range 2 * c.Size() {
 		attempt := c.MustDescribe("counter").Subtasks[0].Attempt
 		standby := harness.StartOperator(t, cfg, c.Addresses())
@@ -46,9 +49,11 @@ func ClockJumps(t *testing.T, c *harness.Cluster) {
 	stop()
 	checkFlusher(t, f)
 	t.Logf("counter: %d records counted exactly once", harness.Sum(feed.CheckFinal(c, "counter", nil)))
-	failing.CheckFinal(c, "failing", nil)
-	if n := c.MustDescribe("failing").Summary.Restarts; n < failures {
-		t.Errorf("%d restarts after %d failures", n, failures)
+	for name := range strategies {
+		failing.CheckFinal(c, name, nil)
+		if n := c.MustDescribe(name).Summary.Restarts; n < failures {
+			t.Errorf("%s: %d restarts after %d failures", name, n, failures)
+		}
 	}
 	c.VerifyReplicas()
 }
