@@ -24,6 +24,16 @@ func TestClockJumps_NobodyNotices(t *testing.T) {
 	scenario.ClockJumps(t, harness.InProcess(t, harness.Options{Tune: wrongClocks()}))
 }
 
+func TestClockAhead_AnEarlySuspensionLosesNothing(t *testing.T) {
+	var ahead atomic.Int64
+	tune := func(_ harness.Node, cfg *daemon.Config) {
+		skew := time.Duration(ahead.Load())
+		cfg.Clock = func() time.Time { return time.Now().Add(skew) }
+	}
+	c := harness.InProcess(t, harness.Options{Size: 1, Tune: tune})
+	scenario.ClockAhead(t, c, func() { ahead.Store(int64(time.Hour)) })
+}
+
 // hungStores hang the log store of a node when they are told to.
 type hungStores struct {
 	mu     sync.Mutex

@@ -1,10 +1,12 @@
 package scenario
 
 import (
+	"fmt"
 	"path/filepath"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -56,4 +58,36 @@ func ClockJumps(t *testing.T, c *harness.Cluster) {
 		}
 	}
 	c.VerifyReplicas()
+}
+
+// ClockAhead lets a record keep failing while its job's only node restarts with a clock that is an hour ahead. The record then
+// seems to have failed for an hour, so the job is suspended early. Once resumed, it counts every record exactly once.
+// setAhead changes the clock that the node finds at its next start.
+func ClockAhead(t *testing.T, c *harness.Cluster, setAhead func()) {
+	feed := harness.NewFeed(t, 1, 10)
+	feed.Produce(500)
+	cfg := feed.Operator("failing")
+	cfg.CheckpointMs = 50
+	cfg.Restart = "fixed-delay:100000:100"
+	cfg.FailAt = 300
+	cfg.FailFile = filepath.Join(t.TempDir(), "failures")
+	writeNumber(t, cfg.FailFile, 100_000)
+	harness.StartOperator(t, cfg, c.Addresses())
+	c.WaitJob(cfg.Job, "four restarts without a suspension", func(d *holdfastv1.JobDescription) error {
+		if d.Summary.Restarts < 4 {
+			return fmt.Errorf("it is %s after %d restarts", d.Summary.Status, d.Summary.Restarts)
+		}
+		return nil
+	})
+
+	setAhead()
+	c.Restart(0)
+	why := c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_SUSPENDED).Reason
+	if why.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_RECORD_ENDS_ATTEMPTS {
+		t.Errorf("the job is suspended with %v, want RECORD_ENDS_ATTEMPTS", why)
+	}
+
+	writeNumber(t, cfg.FailFile, 0)
+	require.NoError(t, c.ResumeJob(cfg.Job, false))
+	feed.CheckFinal(c, cfg.Job, nil)
 }
