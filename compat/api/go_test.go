@@ -19,12 +19,18 @@ const modulePath = "github.com/holdfast-io/holdfast"
 
 // TestGo compares the exported API of the Go client and its public packages.
 func TestGo(t *testing.T) {
-	compiled := compiledPackages(t)
+	check.Keeps(t, "go.txt", exportedBy(t, "clients/go/..."))
+}
+
+// exportedBy describes the public packages that match some patterns, which are relative to the module.
+func exportedBy(t *testing.T, patterns ...string) []string {
+	t.Helper()
+	compiled, matched := compiledPackages(t, patterns)
 	open := func(path string) (io.ReadCloser, error) { return os.Open(compiled[path]) }
 	imports := importer.ForCompiler(token.NewFileSet(), "gc", open)
 	var today []string
-	for path := range compiled {
-		if !strings.HasPrefix(path, modulePath+"/clients/go") || strings.Contains(path, "/internal") || strings.Contains(path, "/examples/") {
+	for _, path := range matched {
+		if strings.Contains(path, "/internal") || strings.Contains(path, "/examples/") {
 			continue
 		}
 		pkg, err := imports.Import(path)
@@ -34,19 +40,25 @@ func TestGo(t *testing.T) {
 		today = append(today, exported(pkg)...)
 	}
 	slices.Sort(today)
-	check.Keeps(t, "go.txt", today)
+	return today
 }
 
-// compiledPackages are the files with the types of the client's packages and all that they import.
-func compiledPackages(t *testing.T) map[string]string {
+// compiledPackages returns the packages that match, and the files with their types and with those of all that they import.
+func compiledPackages(t *testing.T, patterns []string) (files map[string]string, matched []string) {
 	t.Helper()
-	files := map[string]string{}
-	list := check.Run(t, os.Environ(), "go", "list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}", modulePath+"/clients/go/...")
-	for line := range strings.Lines(list) {
-		path, file, _ := strings.Cut(strings.TrimSpace(line), "\t")
-		files[path] = file
+	args := []string{"list", "-export", "-deps", "-f", "{{.ImportPath}}\t{{.Export}}\t{{.DepOnly}}"}
+	for _, pattern := range patterns {
+		args = append(args, modulePath+"/"+pattern)
 	}
-	return files
+	files = map[string]string{}
+	for line := range strings.Lines(check.Run(t, os.Environ(), "go", args...)) {
+		fields := strings.Split(strings.TrimSpace(line), "\t")
+		files[fields[0]] = fields[1]
+		if fields[2] == "false" {
+			matched = append(matched, fields[0])
+		}
+	}
+	return files, matched
 }
 
 // exported describes each exported name of a package, one a line. Names of parameters are no part of it.

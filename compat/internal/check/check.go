@@ -69,7 +69,7 @@ func Write(t *testing.T, name string, lines []string) {
 	}
 }
 
-// Program is one that `make test-compat` has built, or that of HOLDFAST_TEST_BIN.
+// Program is one that `make build-programs` has built, or that of HOLDFAST_TEST_BIN.
 func Program(t testing.TB, name string) string {
 	t.Helper()
 	dir := os.Getenv("HOLDFAST_TEST_BIN")
@@ -78,7 +78,7 @@ func Program(t testing.TB, name string) string {
 	}
 	path := filepath.Join(dir, name)
 	if _, err := os.Stat(path); err != nil {
-		t.Fatalf("%v: run `make test-compat`, which builds it first", err)
+		t.Fatalf("%v: run `make build-programs` first", err)
 	}
 	return path
 }
