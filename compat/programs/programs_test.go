@@ -1,3 +1,5 @@
+//go:build full
+
 // Package programs runs what users wrote for a release with the clients and the nodes of this build.
 package programs
 
@@ -57,7 +59,9 @@ func TestPrograms(t *testing.T) {
 func python(t *testing.T, env []string, directory string) {
 	t.Helper()
 	// The oldest comes first: it cannot ask for a fresh start, and would continue the jobs of another client.
-	releases := []string{"python/7dd8138.whl", "python/2099ae3b.whl", "python/100a2751.whl", "python/e0ccdda4.whl", "python/6708fdef.whl"}
+	releases := []string{
+		"python/7dd8138.whl", "python/2099ae3b.whl", "python/100a2751.whl", "python/e0ccdda4.whl", "python/6708fdef.whl", "python/524eeef6.whl",
+	}
 	for _, client := range append(releases, filepath.Join(check.Root(), "clients", "python")) {
 		t.Run(filepath.Base(client), func(t *testing.T) {
 			brokers := kafka(t, "words", "results-1", "results-2", "results-3")

@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -40,10 +42,20 @@ type cluster struct {
 // open unpacks a store and starts its nodes, as somebody does who has put the new programs in the place of the old.
 func open(t *testing.T, store string, env ...string) *cluster {
 	t.Helper()
+	unpack(t, store)
+	return startUnpacked(t, env...)
+}
+
+func unpack(t *testing.T, store string) {
+	t.Helper()
 	claim(t)
 	if out, err := exec.Command("tar", "-xf", store, "-C", root).CombinedOutput(); err != nil {
 		t.Fatalf("unpack %s: %v\n%s", store, err, out)
 	}
+}
+
+func startUnpacked(t *testing.T, env ...string) *cluster {
+	t.Helper()
 	return start(t, filepath.Dir(check.Program(t, "holdfast")), root, append(env, fixedAddresses, "HOLDFAST_DEBUG_NO_FSYNC=true")...)
 }
 

@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -23,7 +25,7 @@ var withConnectors = []string{
 // TestConnectors continues the job that each release left in the middle of a file, with output that was published and output that waited,
 // for tables and for files. In the end, each order must be there once.
 func TestConnectors(t *testing.T) {
-	for _, store := range storesLike(t, "connectors/*.tar.xz") {
+	for _, store := range storesIn(t, "connectors", writeConnectors) {
 		t.Run(releaseOf(store), func(t *testing.T) {
 			db := postgrestest.Start(t)
 			c := open(t, store, withConnectors...)
@@ -49,9 +51,9 @@ func TestConnectors(t *testing.T) {
 	}
 }
 
-// TestConnectors_Write lets a release write its store, as compat/README.md describes.
-func TestConnectors_Write(t *testing.T) {
-	release, db := releaseToWrite(t), postgrestest.Start(t)
+// writeConnectors lets a release write its store, as compat/README.md describes.
+func writeConnectors(t *testing.T, store string) {
+	release, db := releasedCheckout(t), postgrestest.Start(t)
 	db.Query(t, "CREATE TABLE numbered (id int, customer text, n int); CREATE TABLE latest (id int, customer text PRIMARY KEY, n int)")
 	layOut(t)
 	for file := range orderFiles {
@@ -73,7 +75,7 @@ func TestConnectors_Write(t *testing.T) {
 	t.Log(c.run(t, "describe", "connectors"))
 	c.run(t, "cluster", "stop", "--hard", "--dir", c.dir)
 	dump(t, db)
-	pack(t, "connectors/"+*commit+".tar.xz", "data", "database.sql")
+	pack(t, store, "data", "database.sql")
 }
 
 // awaitWaitingOutput waits until these sinks of a job have output that is not published.

@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -20,6 +22,21 @@ const (
 	database    = "127.77.0.4:15432"
 	databaseURL = "postgres://app@" + database + "/shop"
 )
+
+// startDatabaseToStore starts a server whose data directory packs well.
+func startDatabaseToStore(t *testing.T) *postgrestest.Server {
+	t.Helper()
+	db := postgrestest.StartLogical(t, "wal_recycle=off", "autovacuum=off")
+	// The store needs neither the templates nor the log of their copying.
+	db.Query(t, "RESET ROLE; UPDATE pg_database SET datistemplate = false; DROP DATABASE template0; DROP DATABASE template1; SELECT pg_switch_wal(); CHECKPOINT")
+	return db
+}
+
+// startStoredDatabase starts a server on the data directory of the unpacked store.
+func startStoredDatabase(t *testing.T) *postgrestest.Server {
+	t.Helper()
+	return postgrestest.StartCopy(t, root+"/postgres", "wal_level=logical", "max_replication_slots=64", "max_wal_senders=64")
+}
 
 // awaitRows waits until a query returns these rows, in any order.
 func awaitRows(t *testing.T, db *postgrestest.Server, query string, want []string) {

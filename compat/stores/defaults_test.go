@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -38,7 +40,7 @@ func TestDefaults_OfAStoredJob(t *testing.T) {
 		"a newer client":   {clientOfToday, false, fmt.Sprint("[c0]|", orderFiles*ordersInAFile/customers+1)},
 		"has run on 0.3.0": {clientOf020, true, "[ c0 ]|1"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run("100a2751/"+name, func(t *testing.T) {
 			db, env := postgrestest.Start(t), slices.Clone(withConnectors)
 			if c.via030 {
 				env = append(env, "HOLDFAST_MAX_CLUSTER_VERSION=11")

@@ -1,7 +1,8 @@
+//go:build full
+
 package stores
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -15,8 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/await"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-var commit = flag.String("write-pending", "", "the commit of the release in HOLDFAST_TEST_RELEASE, which is to write its store")
 
 // The store has access rules for these users. Jobs are run by "deploy", and the tests' commands by "admin".
 var (
@@ -33,7 +32,7 @@ var (
 // joins, timers, and records in flight. Each must give the results that were pending: when a program of this build takes
 // the job over, and when one starts from the job's savepoint on another backend at another parallelism.
 func TestPending(t *testing.T) {
-	for _, store := range storesLike(t, "pending/*.tar.xz") {
+	for _, store := range storesIn(t, "pending", writePending) {
 		t.Run(releaseOf(store), func(t *testing.T) {
 			c := open(t, store, withTokens...)
 			k := startTopics(t, broker)
@@ -132,9 +131,9 @@ func (c *cluster) inFlight(t *testing.T, name string) bool {
 	return false
 }
 
-// TestPending_Write lets a release write its store, as compat/README.md describes.
-func TestPending_Write(t *testing.T) {
-	release := releaseToWrite(t)
+// writePending lets a release write its store, as compat/README.md describes.
+func writePending(t *testing.T, store string) {
+	release := releasedCheckout(t)
 	commands := map[string][]string{}
 	for _, l := range languages {
 		commands[l.name] = l.program(t, release, "pending")
@@ -181,7 +180,7 @@ func TestPending_Write(t *testing.T) {
 			t.Fatal("the window of the clock ended before the nodes were killed; try again on a machine that is less busy")
 		}
 	}
-	pack(t, "pending/"+*commit+".tar.xz")
+	pack(t, store)
 }
 
 // layOut claims the addresses and the directory of the stores for a new cluster.

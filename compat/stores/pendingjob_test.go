@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -5,7 +7,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -236,23 +237,4 @@ func difference(want, got []string) string {
 		}
 	}
 	return text.String()
-}
-
-// releasedCheckout returns the built checkout of a release that HOLDFAST_TEST_RELEASE names.
-func releasedCheckout(t *testing.T) string {
-	t.Helper()
-	checkout := os.Getenv("HOLDFAST_TEST_RELEASE")
-	if checkout == "" {
-		t.Skip("HOLDFAST_TEST_RELEASE names no built checkout of a release; `make test-upgrade` builds one")
-	}
-	return checkout
-}
-
-// releaseToWrite returns the checkout of the release that is to write a store.
-func releaseToWrite(t *testing.T) string {
-	t.Helper()
-	if *commit == "" {
-		t.Skip("-write-pending names no commit")
-	}
-	return releasedCheckout(t)
 }

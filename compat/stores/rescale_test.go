@@ -1,7 +1,8 @@
+//go:build full
+
 package stores
 
 import (
-	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -44,21 +45,6 @@ func TestPending_Rescale(t *testing.T) {
 			}
 		})
 	}
-}
-
-func storesLike(t *testing.T, pattern string) []string {
-	t.Helper()
-	stores, err := filepath.Glob(pattern)
-	if err != nil || len(stores) == 0 {
-		t.Fatalf("no stores (%v)", err)
-	}
-	return stores
-}
-
-// releaseOf returns the commit in the name of a store.
-func releaseOf(store string) string {
-	release, _, _ := strings.Cut(filepath.Base(store), ".")
-	return release
 }
 
 func (c *cluster) expectSubtasks(t *testing.T, name string, want int) {

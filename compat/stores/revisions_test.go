@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -15,14 +17,14 @@ import (
 // TestRevisions continues jobs whose windows the clock had closed. Their provisional results are in an upsert table, and wait in
 // final(). The rest of the input revises some and withdraws others. In the end, both tables must have what a batch query gives.
 func TestRevisions(t *testing.T) {
-	for _, store := range storesLike(t, "revisions/*.tar.xz") {
+	for _, store := range storesIn(t, "revisions", writeRevisions) {
 		t.Run(releaseOf(store), func(t *testing.T) {
 			db := postgrestest.Start(t)
 			// The jobs that were stopped have only their savepoints, however old the store is.
 			c := open(t, store, append(withConnectors, "HOLDFAST_STATE_KEEP_ENDED=0 s")...)
 			// A result replaces another only if its version is higher, and versions start from the nodes' clock.
 			if written, err := os.Stat(root + "/database.sql"); err == nil && written.ModTime().After(time.Now()) {
-				t.Skipf("this machine's clock is before %s, when the store was written", written.ModTime())
+				t.Fatalf("this machine's clock is before %s, when the store was written; set the clock", written.ModTime())
 			}
 			db.Query(t, strings.Join(check.List(t, root+"/database.sql"), "\n"))
 			want := batchResults(t, db, "before", "waiting", "after")
@@ -57,9 +59,9 @@ func expectProvisional(t *testing.T, db *postgrestest.Server, schema string, las
 	}
 }
 
-// TestRevisions_Write lets a release write its store, as compat/README.md describes.
-func TestRevisions_Write(t *testing.T) {
-	release, db := releaseToWrite(t), postgrestest.Start(t)
+// writeRevisions lets a release write its store, as compat/README.md describes.
+func writeRevisions(t *testing.T, store string) {
+	release, db := releasedCheckout(t), postgrestest.Start(t)
 	for _, schema := range schemas() {
 		db.Query(t, fmt.Sprintf("CREATE SCHEMA %s CREATE TABLE newest (name text PRIMARY KEY, value text) CREATE TABLE settled (name text, value text)", schema))
 	}
@@ -89,7 +91,7 @@ func TestRevisions_Write(t *testing.T) {
 	c.awaitCheckpoint(t, names()...)
 	c.run(t, "cluster", "stop", "--hard", "--dir", c.dir)
 	dump(t, db)
-	pack(t, "revisions/"+*commit+".tar.xz", "database.sql")
+	pack(t, store, "database.sql")
 }
 
 // revisions launches the program "revisions". A job writes to the schema of its own name.

@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -21,10 +23,10 @@ var withSlots = slices.Concat(withConnectors, []string{"HOLDFAST_STATE_KEEP_ENDE
 // Both tables change before the programs start, and again afterwards. Each copy must equal its table, and each history must have
 // every version of a row once.
 func TestTables(t *testing.T) {
-	for _, store := range storesLike(t, "tables/*.tar.xz") {
+	for _, store := range storesIn(t, "tables", writeTables) {
 		t.Run(releaseOf(store), func(t *testing.T) {
 			c := open(t, store, withSlots...)
-			db := postgrestest.StartCopy(t, root+"/postgres", "wal_level=logical", "max_replication_slots=64", "max_wal_senders=64")
+			db := startStoredDatabase(t)
 			for _, schema := range schemas() {
 				expectFirstReading(t, db, schema)
 			}
@@ -46,9 +48,9 @@ func TestTables(t *testing.T) {
 	}
 }
 
-// TestTables_Write lets a release write its store, as compat/README.md describes.
-func TestTables_Write(t *testing.T) {
-	release, db := releaseToWrite(t), postgrestest.StartLogical(t, "wal_recycle=off", "autovacuum=off")
+// writeTables lets a release write its store, as compat/README.md describes.
+func writeTables(t *testing.T, store string) {
+	release, db := releasedCheckout(t), startDatabaseToStore(t)
 	createTables(t, db)
 	layOut(t)
 	forwardSlowly(t, database, db.Address, 50*time.Millisecond) // a first reading of the large table then takes minutes
@@ -75,7 +77,7 @@ func TestTables_Write(t *testing.T) {
 		expectFirstReading(t, db, schema)
 	}
 	db.StopAndCopy(root + "/postgres")
-	pack(t, "tables/"+*commit+".tar.xz", "postgres")
+	pack(t, store, "postgres")
 }
 
 // tables launches the program "tables". A job writes to the schema of its own name.
@@ -87,8 +89,6 @@ func (c *cluster) tables(t *testing.T, command []string, job, backend string, en
 // createTables creates the tables that the jobs read and write. The table NAME_versions has every version that a row of NAME has had.
 func createTables(t *testing.T, db *postgrestest.Server) {
 	t.Helper()
-	// The store needs neither the templates nor the log of their copying.
-	db.Query(t, "RESET ROLE; UPDATE pg_database SET datistemplate = false; DROP DATABASE template0; DROP DATABASE template1; SELECT pg_switch_wal(); CHECKPOINT")
 	for i, rows := range []int{smallRows, largeRows} {
 		db.Query(t, fmt.Sprintf(`CREATE TABLE %s (id int PRIMARY KEY, version int); INSERT INTO %[1]s SELECT generate_series(1, %d), 0;
 			CREATE TABLE %[1]s_versions AS TABLE %[1]s`, tables[i], rows))

@@ -1,3 +1,5 @@
+//go:build full
+
 package stores
 
 import (
@@ -55,10 +57,42 @@ func TestPending_RollingUpgrade(t *testing.T) {
 	}
 }
 
-// TestViews_RollingUpgrade replaces the nodes of a release under SQL jobs over PostgreSQL and Kafka, and under a job of the client of
-// 0.3.0, which keeps its behaviour when it gets today's client afterwards (rule D8 of coordinator/defaults).
-func TestViews_RollingUpgrade(t *testing.T) {
+// TestServed_RollingUpgrade replaces the nodes of the last release under served views, none of which may be rebuilt.
+func TestServed_RollingUpgrade(t *testing.T) {
 	release, home := releasedCheckout(t), t.TempDir()
+	require.NoError(t, os.Mkdir(home+"/files", 0o700))
+	db := postgrestest.StartLogical(t)
+	c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", "HOLDFAST_SECRET_PG="+postgrestest.Password)
+	s := served{c, db, db.URL()}
+	s.declare(t)
+	builds := s.builds(t)
+
+	c.holdfast, c.env = check.Program(t, "holdfast"), append(c.env, "HOLDFASTD="+check.Program(t, "holdfastd"))
+	for node := range 3 {
+		s.change(t)
+		c.replace(t, node)
+		s.expectContinued(t, builds)
+	}
+	s.serve(t)
+	s.expectContinued(t, builds)
+	s.expectSchemaOfThisBuild(t)
+	c.run(t, "cluster", "verify")
+}
+
+func TestViews_RollingUpgrade(t *testing.T) {
+	upgradeViews(t, releasedCheckout(t))
+}
+
+// Only the nodes of 0.4.0 make jobs without an edition (rule D8 of coordinator/defaults), and plans whose joins and windows this build
+// would lay out differently (rule Q115 of internal/sql).
+func TestViews_UpgradeFrom040(t *testing.T) {
+	upgradeViews(t, builtCheckout(t, "HOLDFAST_TEST_RELEASE_040", "build/release-6708fdef/bin/compat-program"))
+}
+
+// upgradeViews replaces the nodes of a release under SQL jobs over PostgreSQL and Kafka, and under a job of the client of 0.3.0, which
+// keeps its behaviour when it gets today's client afterwards.
+func upgradeViews(t *testing.T, release string) {
+	home := t.TempDir()
 	require.NoError(t, os.Mkdir(home+"/files", 0o700))
 	c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", "HOLDFAST_SECRET_PG="+postgrestest.Password)
 	j := c.editionsJob(t)
