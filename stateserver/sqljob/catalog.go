@@ -106,6 +106,9 @@ func (c *jobCatalog) FileColumns(ctx context.Context, files *planv1.Connector) (
 	if spec, err = connector.ForSource(spec); err != nil {
 		return nil, err
 	}
+	if files.GetEdition() == 0 {
+		return filesource.FormerColumns(ctx, spec, c.table.Env)
+	}
 	return filesource.Columns(ctx, spec, c.table.Env)
 }
 

@@ -2,24 +2,44 @@ package sqljob
 
 import (
 	"context"
+	"errors"
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// compileFitting plans a script, with the joins and windows of release 0.4.0 if only those fit the job's state (rule Q115). `fits` is nil
+// formerRequests returns the other ways in which a job's script may have been planned, beginning with the closest (rule Q115).
+func formerRequests(r plan.Request) []plan.Request {
+	joins, inferred, released := r, r, r
+	joins.FormerPlan = true
+	inferred.FormerInference = !r.FormerInference
+	released.FormerPlan = true
+	released.FormerValues = true
+	released.FormerInference = r.FormerEdition
+	if !r.FormerEdition {
+		return []plan.Request{joins, released}
+	}
+	return []plan.Request{joins, inferred, released}
+}
+
+// compileFitting plans a script, and does so as release 0.4.0 did if only that fits the job's state (rule Q115). `fits` is nil
 // if there is no state.
 func compileFitting(ctx context.Context, r plan.Request, fits func(*planv1.Plan) bool) (*plan.Script, error) {
 	script, err := plan.Compile(ctx, r)
-	if err != nil || fits == nil || script.Plan == nil || script.Explain || fits(script.Plan) {
+	switch {
+	case fits == nil, err != nil && !errors.As(err, new(*refusal.Error)):
 		return script, err
+	case err == nil && (script.Plan == nil || script.Explain || fits(script.Plan)):
+		return script, nil
 	}
-	r.FormerPlan = true
-	if former, err := plan.Compile(ctx, r); err == nil && fits(former.Plan) {
-		return former, nil
+	for _, other := range formerRequests(r) {
+		if former, err := plan.Compile(ctx, other); err == nil && former.Plan != nil && fits(former.Plan) {
+			return former, nil
+		}
 	}
-	return script, nil
+	return script, err
 }
 
 // fitting returns the test of compileFitting for a stored script, which may be nil. No plan of release 0.4.0 has builds.
@@ -33,7 +53,6 @@ func (s *stored) fitting() func(*planv1.Plan) bool {
 // closestPlans returns the plan with which each view of a script would amend `base`. That is the plan of release 0.4.0 if it changes less.
 func closestPlans(ctx context.Context, r plan.Request, base *stored, views []*stored) map[*stored]*planv1.Plan {
 	closest := map[*stored]*planv1.Plan{}
-	r.FormerPlan = true
 	for i, statement := range bind.Results(r.Text) {
 		one := views[i]
 		closest[one] = one.plan
@@ -41,8 +60,10 @@ func closestPlans(ctx context.Context, r plan.Request, base *stored, views []*st
 			continue
 		}
 		r.Only = statement.Number
-		if former, err := plan.Compile(ctx, r); err == nil && changesLess(base.plan, former.Plan, one.plan) {
-			closest[one] = former.Plan
+		for _, other := range formerRequests(r) {
+			if former, err := plan.Compile(ctx, other); err == nil && changesLess(base.plan, former.Plan, closest[one]) {
+				closest[one] = former.Plan
+			}
 		}
 	}
 	return closest

@@ -48,6 +48,10 @@ type Request struct {
 	FormerEdition bool
 	// FormerPlan asks for the joins and the local windows of release 0.4.0 (rule Q115).
 	FormerPlan bool
+	// FormerValues asks for the lists of release 0.4.0, and passes a database's arrays and json on as text (rule Q115).
+	FormerValues bool
+	// FormerInference gives the columns of read_csv and the like the types that release 0.4.0 inferred.
+	FormerInference bool
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.

@@ -185,11 +185,19 @@ func (b *binder) inferColumns(t *foreignTable, offset int32) error {
 	if header, err := strconv.ParseBool(t.option("csv.header")); err == nil && !header {
 		return refusal.Unsupported(offset, "inferring columns without a header", "declare the columns with CREATE FOREIGN TABLE")
 	}
-	files := &planv1.Connector{Name: logical.Filesystem, Topics: from.Topics, Properties: from.Endpoint.Properties}
+	files := &planv1.Connector{Name: logical.Filesystem, Topics: from.Topics, Properties: from.Endpoint.Properties, Edition: b.inferenceEdition()}
 	if t.Columns, err = b.request.Catalog.FileColumns(b.ctx, files); err != nil {
 		return fmt.Errorf("%s(%.200q): %w", t.Name, t.option("path"), err)
 	}
 	from.Columns = t.Columns
 	from.Name = filepath.Base(t.option("path"))
 	return nil
+}
+
+// inferenceEdition returns the edition by whose rules the catalog infers the columns of files.
+func (b *binder) inferenceEdition() uint32 {
+	if b.request.FormerInference {
+		return 0
+	}
+	return catalog.Edition
 }

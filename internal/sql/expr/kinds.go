@@ -165,6 +165,8 @@ func checkCast(from, to *planv1.Type, context Context) error {
 		if err := checkCast(from.Element, to.Element, Explicit); err != nil {
 			return err
 		}
+	case from.Kind == other && from.Name == "json" && to.Kind == jsonb, from.Kind == jsonb && to.Kind == other && to.Name == "json":
+		needed = Assignment // plans of release 0.4.0 have json as another type
 	case to.Kind == other, from.Kind == other && (!isString(to.Kind) || !castsAsPrinted(from)):
 		return unsupported(fmt.Sprintf("a cast from %s to %s", baseName(from), baseName(to)), passedOnHint)
 	case from.Kind == bytea && isInteger(to.Kind), isInteger(from.Kind) && to.Kind == bytea: // PostgreSQL 18 has these
