@@ -137,7 +137,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		NoStandbyCopies: cfg.NoStandbyCopies, CheckpointDir: cfg.CheckpointDir,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
 		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: connectors, Delivery: delivery, Publish: cfg.Publish,
-		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Logger: cfg.Logger}),
+		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Forms: cfg.SQLForms, Logger: cfg.Logger}),
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
 		}),

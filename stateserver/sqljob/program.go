@@ -43,6 +43,7 @@ func (s *Service) SubmitProgram(ctx context.Context, r *holdfastv1.SubmitRequest
 	x := &expansion{program: proto.CloneOf(r)}
 	x.submission = &submission{node: node, response: &holdfastv1.SubmitSqlResponse{Name: name}, catalog: &jobCatalog{table: node.Connectors(), job: name}}
 	defer x.catalog.close()
+	x.forms.node = s.cfg.Forms
 	if err := x.findEarlier(ctx); err != nil {
 		return nil, err
 	}
@@ -141,9 +142,12 @@ func (x *expansion) storedPlan(d *declared) (*stored, error) {
 
 func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
 	earlier, _ := readQuery(x.continued, d.Uid) // a damaged plan has no defaults to keep
-	script, err := compileFitting(ctx, plan.Request{
-		Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program, FormerEdition: x.keepsFormerEdition() || earlier.hasFormerEdition(),
-	}, d.fitting(earlier))
+	forms, version := x.forms, x.node.Link().ClusterVersion()
+	if err := forms.ask(d.text, nil, earlier, version, "`holdfast run --fresh`"); err != nil {
+		return nil, err
+	}
+	request := plan.Request{Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program}
+	script, err := compileFitting(ctx, forms.apply(request, version), d.fitting(earlier))
 	if err != nil {
 		return nil, err
 	}
@@ -156,6 +160,7 @@ func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
 	if err := d.nameOperators(script.Plan); err != nil {
 		return nil, err
 	}
+	delete(script.Settings, formsKey)
 	return &stored{plan: script.Plan, script: &holdfastv1.SqlScript{Digest: d.digest(), Settings: script.Settings}}, x.checkChange(d, script.Plan)
 }
 

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
 	"github.com/holdfast-io/holdfast/internal/settings"
@@ -36,16 +35,10 @@ func (c *jobCatalog) Subject(ctx context.Context, properties map[string]string, 
 	return messageformat.FindSubject(ctx, c.table.Env.Registry(), properties, topic, ofKeys)
 }
 
-// keepsFormerEdition reports whether a new plan must read and write records as release 0.4.0 did (rule Q103).
-func (x *submission) keepsFormerEdition() bool {
-	return x.formerEdition || !feature.SQLAnyView.EnabledAt(x.node.Link().ClusterVersion())
-}
-
 // hasFormerEdition reports whether a plan, which may be nil, has a topic or files with the defaults of release 0.4.0.
 func (s *stored) hasFormerEdition() bool {
 	return s != nil && slices.ContainsFunc(s.plan.GetOperators(), func(o *planv1.Operator) bool {
-		c := connectorOf(o)
-		return (c.GetName() == logical.Kafka || c.GetName() == logical.Filesystem) && c.GetEdition() == 0
+		return hasForms(o) && connectorOf(o).GetEdition() == 0
 	})
 }
 

@@ -54,6 +54,8 @@ func (x *submission) checkServing(ctx context.Context) error {
 	switch version := x.node.Link().ClusterVersion(); {
 	case r.GetText() != "" || r.GetName() == "" || len(r.GetDatabase()) == 0 || r.GetSettings()[savepointKey] != "":
 		return errors.New("serve takes a name and a database, and neither a script nor a savepoint")
+	case r.GetSettings()[formsKey] != "":
+		return fmt.Errorf("%s applies to topics and files, which served views do not have; remove the setting", formsKey)
 	case !feature.SQLAnyView.EnabledAt(version):
 		return fmt.Errorf("serve needs cluster version %d, but the cluster has version %d; finish upgrading its nodes first", feature.SQLAnyView, version)
 	case (x.alive() || x.before != nil || x.current != nil && x.keepsState(x.current)) && !x.before.serves():

@@ -72,6 +72,7 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 	}
 	delete(all, independentKey)
 	delete(all, keepHistoryKey)
+	delete(all, formsKey)
 	s.letterPath = all[letterPathKey]
 	delete(all, letterPathKey)
 	if s.recomputing, err = takeRecomputing(all); err != nil {

@@ -30,7 +30,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 	}
 	x.response.Warnings = append(x.response.Warnings, given.notes...)
 	s.script.Overrides = maps.Clone(x.request.GetSettings())
-	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool { return strings.HasPrefix(key, recoveryPrefix) })
+	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool { return strings.HasPrefix(key, recoveryPrefix) || key == formsKey })
 	r := &holdfastv1.SubmitRequest{
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
 		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,

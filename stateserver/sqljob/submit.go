@@ -34,8 +34,7 @@ type submission struct {
 	before  *stored
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
-	// formerEdition is set if the job, or its savepoint, has topics or files with the defaults of release 0.4.0.
-	formerEdition bool
+	forms            formsChoice
 	// `grafts` is set if the new plan continues a part of the current one. `added` then has the plan of each new view of a script.
 	grafts bool
 	added  []*stored
@@ -54,6 +53,7 @@ func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_
 		return nil, err
 	}
 	defer x.close()
+	x.forms.node = s.cfg.Forms
 	if name, err = x.qualifiedName(ctx); name != "" {
 		qualified := proto.CloneOf(r)
 		qualified.Name = name
@@ -87,9 +87,10 @@ func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlReques
 	if err != nil && !r.GetRebuild() && !r.GetRemove() {
 		return nil, refuse(err, "")
 	}
-	x.formerEdition = found.hasFormerEdition()
+	x.forms.ended = found.forms()
 	if found != nil && !x.startsAfresh(found) {
 		x.before = found
+		x.forms.kept = found.forms()
 	}
 	return x, nil
 }
@@ -128,6 +129,9 @@ func (x *submission) run(ctx context.Context) error {
 		return fmt.Errorf("the job %s serves a database; give this script another name with --name", x.response.Name)
 	}
 	earlier, err := x.earlier(ctx)
+	if err == nil {
+		err = x.forms.ask(x.request.GetText(), x.request.GetSettings(), earlier, x.node.Link().ClusterVersion(), "--rebuild")
+	}
 	if err != nil {
 		return err
 	}
@@ -137,7 +141,6 @@ func (x *submission) run(ctx context.Context) error {
 	case isSame:
 		return x.submit(ctx, earlier, earlier)
 	}
-	x.formerEdition = x.formerEdition || earlier.hasFormerEdition()
 	next, err := x.compile(ctx, earlier)
 	if next == nil {
 		return err
@@ -149,10 +152,9 @@ func (x *submission) run(ctx context.Context) error {
 }
 
 func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
-	return plan.Request{
+	return x.forms.apply(plan.Request{
 		Text: r.GetText(), Job: x.response.Name, Database: r.GetDatabase(), Directory: r.GetDirectory(), Catalog: x.catalog, Mode: r.GetSettings()[bind.ModeSetting],
-		FormerEdition: x.keepsFormerEdition(),
-	}
+	}, x.node.Link().ClusterVersion())
 }
 
 // compile plans the script, for the state of `earlier` unless that is nil. It returns no plan for EXPLAIN and DROP, which it runs.
@@ -172,6 +174,7 @@ func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, err
 	if err := x.checkVersion(script.Plan); err != nil {
 		return nil, err
 	}
+	delete(script.Settings, formsKey)
 	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: x.definitionsOf(x.request.GetText(), script.Plan)}
 	s := &stored{plan: script.Plan, script: kept}
 	given, err := readSettings(script.Settings, x.request.GetSettings())

@@ -38,6 +38,18 @@ func FirstResult(text string) (schema, name string) {
 	return "", ""
 }
 
+// Setting returns the value that the last SET of a name gives it, and whether there is one. It needs no catalog.
+func Setting(text, name string) (setting string, given bool) {
+	statements, _ := parse(text) // Bind reports the errors
+	for _, s := range statements {
+		if set := s.Stmt.GetVariableSetStmt(); set.GetName() == name && len(set.Args) == 1 {
+			setting, _ = literal(set.Args[0])
+			given = true
+		}
+	}
+	return setting, given
+}
+
 // WithoutSecrets returns the statements of a valid script, or "" if one of them has an option that must not be stored.
 func WithoutSecrets(script string, isSecret func(key, text string) bool) string {
 	statements, _ := parse(script)
