@@ -1,8 +1,9 @@
+//go:build full
+
 package cookbook
 
 import (
 	"context"
-	"errors"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -31,34 +32,40 @@ var languages = map[string]struct{ file, launcher string }{
 var endless = []string{"enrich", "backfill", "serve-state", "postgres-revenue", "postgres-view"}
 
 func TestCookbook_CommandsGiveTheExpectedOutput(t *testing.T) {
-	root := harness.ModuleRoot(t)
-	env := setUp(t, root)
-	for _, readme := range glob(t, root, "examples/*/README.md") {
+	t.Parallel()
+	this := thisBuild(t)
+	eachRecipe(t, filepath.Join(this.root, "examples"), func(t *testing.T, dir, language string) {
+		if got, want := this.run(t, dir, language), read(t, dir, "expected.txt"); !sameLines(got, want) {
+			t.Errorf("the recipe printed\n%s\nwant, in any order:\n%s", got, want)
+		}
+	})
+}
+
+// eachRecipe runs the parallel subtest RECIPE/LANGUAGE for each program below a directory.
+func eachRecipe(t *testing.T, parent string, test func(t *testing.T, dir, language string)) {
+	readmes := glob(t, parent, "*/README.md")
+	if len(readmes) == 0 {
+		t.Fatalf("%s has no recipes", parent)
+	}
+	for _, readme := range readmes {
 		dir := filepath.Dir(readme)
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			t.Parallel()
-			t.Cleanup(func() { require.NoError(t, errors.Join(os.RemoveAll(dir+"/job"), os.RemoveAll(dir+"/.holdfast"))) })
-			for name, language := range languages { // one at a time, since they share the directory of their node
-				if len(glob(t, dir, language.file)) > 0 {
-					t.Run(name, func(t *testing.T) { recipe{t, dir, env}.check(language.launcher) })
+			for name, language := range languages {
+				if len(glob(t, dir, language.file)) == 0 {
+					continue
 				}
+				t.Run(name, func(t *testing.T) {
+					t.Parallel()
+					test(t, dir, name)
+				})
 			}
 		})
 	}
 }
 
-// setUp builds the clients, and returns the environment of a reader who has installed them.
-func setUp(t *testing.T, root string) []string {
-	bin := harness.RequireEnv(t, harness.EnvBin)[0]
-	if out, err := exec.Command("make", "-C", filepath.Join(root, "examples")).CombinedOutput(); err != nil {
-		t.Fatalf("make -C examples: %v\n%s", err, out)
-	}
-	return append(os.Environ(),
-		"PATH="+bin+":"+root+"/build/venv-python/bin:"+os.Getenv("PATH"),
-		"PYTHONPATH="+root+"/clients/python",
-		"CLASSPATH="+root+"/build/java/classes:"+read(t, root, "build/java/classpath"),
-		"no_proxy=127.0.0.1",
-	)
+func sameLines(a, b string) bool {
+	return slices.Equal(slices.Sorted(strings.Lines(a)), slices.Sorted(strings.Lines(b)))
 }
 
 type recipe struct {
@@ -67,8 +74,9 @@ type recipe struct {
 	env []string
 }
 
-// check runs the README's command for one language. If the README also has a curl command, the output of curl counts.
-func (r recipe) check(launcher string) {
+// output runs the README's command for one language, and returns what it prints. If the README also has a curl command, the output of
+// curl counts, and must become the expected one.
+func (r recipe) output(launcher string) string {
 	t, patience := r.t, 5*harness.Patience() // the command may have to compile
 	readme := strings.ReplaceAll(read(t, r.dir, "README.md"), "localhost:8000", testport.Free(t, 1)[0])
 	line := regexp.MustCompile(`(?m)^.*holdfast (run .* --|sql .*) ` + launcher + `.*$`).FindString(readme)
@@ -89,7 +97,7 @@ func (r recipe) check(launcher string) {
 	if curl := regexp.MustCompile(`(?m)^curl .*$`).FindString(readme); curl != "" {
 		answers := func() string { out, _ := r.command(t.Context(), curl).Output(); return string(out) } // curl fails until the server listens
 		await.Until(t, patience, "the answers\n"+want, func() bool { return answers() == want }, answers)
-		return
+		return want
 	}
 	output := func() string { return read(t, stdout.Name()) }
 	if slices.Contains(endless, filepath.Base(r.dir)) {
@@ -98,9 +106,7 @@ func (r recipe) check(launcher string) {
 	} else {
 		require.NoError(t, job.Wait())
 	}
-	if got := output(); !slices.Equal(slices.Sorted(strings.Lines(got)), slices.Sorted(strings.Lines(want))) {
-		t.Errorf("%s printed\n%s\nwant, in any order:\n%s", line, got, want)
-	}
+	return output()
 }
 
 // command returns a line of a shell. The end of ctx interrupts it as Ctrl-C would.
