@@ -1,3 +1,5 @@
+//go:build full
+
 package sqlcheck_test
 
 import (
@@ -47,9 +49,10 @@ func TestDelegated_StoredStatesContinue(t *testing.T) {
 		text, planErr := os.ReadFile(path)
 		state, err := os.ReadFile(filepath.Join(filepath.Dir(path), "state.txt"))
 		require.NoError(t, errors.Join(planErr, err, protojson.Unmarshal(bytes.ReplaceAll(text, []byte("$URL"), []byte(d.properties["url"])), c.plan)))
-		c.job, err = relationaltest.NewWith(c.plan, 1, relational.Options{Database: d.compute})
+		bulk := filepath.Base(filepath.Dir(path)) != "v1" // a job continues with the layouts that it was written with
+		c.job, err = relationaltest.NewWith(c.plan, 1, relational.Options{Database: d.compute, Bulk: bulk})
 		require.NoError(t, err)
-		require.NoError(t, c.job.Restore(string(state)))
+		require.NoError(t, c.job.Continue(relationaltest.Image{State: string(state)}))
 		d.follow(path, []*comparison{c}, []string{"DELETE FROM t WHERE k < 0", "INSERT INTO t VALUES (0, 3, 'a')", "DELETE FROM t WHERE s < 'z'"})
 		if c.held != 1 || c.filled != 3 {
 			t.Errorf("%s: got %d errors and %d answers, want 1 and 3", path, c.held, c.filled)
