@@ -4,7 +4,7 @@ version: "2"
 
 run:
   allow-parallel-runners: true # another checkout may be at it
-  # The default tags are linted here; the files of planted bugs and crash points compile in their own tests.
+  build-tags: [full, publicfiles] # the files of planted bugs and crash points compile in their own tests
   relative-path-mode: gomod
 
 linters:

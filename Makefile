@@ -26,8 +26,9 @@ RELEASE ?= 524eeef6
 # How long each fuzzer runs.
 FUZZ_TIME ?= 5m
 
-# How long a chaos does harm, and where its faults begin (default: the time).
+# How long a chaos does harm.
 CHAOS_TIME ?= 3m
+# The first seed of generated cases and faults. By default it is the time for `make explore` and `make generated`, and otherwise 1.
 SEED ?=
 
 # How long each of the four tests of `make generated` starts new cases.
@@ -35,7 +36,7 @@ GENERATED_TIME ?= 20m
 
 # Flags for go test, as in: make test-integration TEST_ARGS='-run LeaderKill -v'
 TEST_ARGS ?=
-# Flags for the program that runs the tests, as in: make verify SUITE_FLAGS=-list
+# Flags for the program that runs the tests, as in: make test-ci SUITE_FLAGS=-list
 SUITE_FLAGS ?=
 BENCH_ARGS ?= -bench=. -benchmem
 
@@ -57,9 +58,10 @@ build-bench: build ## the same, and holdfast-bench, which `holdfast bench` runs
 
 # The targets up to `demo` are set-ups of scripts/suite.
 GO_PACKAGES ?= ./...
+GO_TAGS ?=
 .PHONY: compile
 compile:
-	$(COMPILE) list -export -test $(GO_PACKAGES) >/dev/null
+	$(COMPILE) list -export -test -tags=$(GO_TAGS) $(GO_PACKAGES) >/dev/null
 
 .PHONY: build-programs
 build-programs: build-bench
@@ -106,28 +108,37 @@ clean: ## remove bin/ and build/ (tools come back from their cache)
 ##@ Test
 
 # scripts/suite/groups.go says which tests each name stands for, and what they need.
-suite = @go run ./scripts/suite -last-release=$(RELEASE) $(SUITE_FLAGS) $(1) -- $(2) $(TEST_ARGS)
+suite = @go run ./scripts/suite $(SUITE_FLAGS) $(1) -- $(2) $(TEST_ARGS)
 
+# Many tests wait, so more packages run at a time than there are cores. `make lint` runs vet.
 .PHONY: test
-test: needs-test ## the tests that find most, with one real Kafka; TEST_ARGS=-count=1 takes no result from a cache
-	$(call suite,test)
+test: export HOLDFAST_TEST_INVARIANTS = 1
+test: needs-build compile ## go test ./..., which needs only Go: unit tests, and clusters whose leaders are killed
+	go test -count=1 -vet=off -p=$$(($$(getconf _NPROCESSORS_ONLN) + 1)) -parallel=4 ./... $(TEST_ARGS)
+
+.PHONY: test-ci
+test-ci: needs-ci ## the fixed list of scripts/suite/ci.txt: real servers, all languages, faults and linters
+	$(call suite,ci)
 
 .PHONY: verify
-verify: needs-test ## what CI runs: also linters, the clients, the rolling upgrade, and a part of the rest
-	$(call suite,verify)
-
-.PHONY: test-changed
-test-changed: needs-test ## what your changes are most likely to break, and new and changed tests again under load
-	$(call suite,changed)
+verify: needs-ci test test-ci ## what CI runs: test, and then test-ci
 
 .PHONY: test-all
-test-all: needs-test ## verify with all of the rest
+test-all: needs-all ## every test: hours; with SUITE_FLAGS=-resume it continues after an interruption
 	$(call suite,test-all)
+
+.PHONY: explore
+explore: needs-ci ## the generated tests with a new seed, or with SEED
+	$(call suite,-seed=$(or $(SEED),$$(date +%s)) explore)
+
+.PHONY: test-one
+test-one: ## one line of a list or a summary, as in: make test-one TEST='./integration/e2e TestProcess_Partitions'
+	$(call suite,'$(TEST)')
 
 # Groups, as in: make release-check PARTS='chaos matrix'
 PARTS ?= release-check
 .PHONY: release-check
-release-check: needs-test ## the same with the long runs: hours; after an interruption it continues where it was
+release-check: needs-all ## test-all, its longer runs and the planted bugs: hours; after an interruption it continues where it was
 	$(call suite,-resume $(PARTS))
 
 .PHONY: test-unit
@@ -195,13 +206,13 @@ INSTRUCTIONS_PKGS := ./clients/go ./internal/engine/edgecodec ./clients/go/kafka
 
 .PHONY: instructions
 instructions: ## count instructions and allocations of the record path, and write them as the new limits
-	go test -count=1 -run='^TestInstructions_' -v $(INSTRUCTIONS_PKGS) -update $(TEST_ARGS) | grep -v '^\(=== RUN\|PASS\)'
+	go test -tags=full -count=1 -run='^TestInstructions_' -v $(INSTRUCTIONS_PKGS) -update $(TEST_ARGS) | grep -v '^\(=== RUN\|PASS\)'
 
 ##@ Long runs
 
 .PHONY: generated
 generated: ## generated jobs from SEED on, for GENERATED_TIME in each of five tests
-	go test ./integration/generated -timeout=0 -count=1 -v -run='^TestGenerated_' -for=$(GENERATED_TIME) -seed=$(or $(SEED),$$(date +%s)) $(TEST_ARGS)
+	go test -tags=full ./integration/generated -timeout=0 -count=1 -v -run='^TestGenerated_' -for=$(GENERATED_TIME) -seed=$(or $(SEED),$$(date +%s)) $(TEST_ARGS)
 
 .PHONY: chaos crashpoints releases languages matrix restores large-state large-files many-keys conformance-planted
 chaos: export HOLDFAST_TEST_CHAOS_TIME = $(CHAOS_TIME)
@@ -225,7 +236,7 @@ savepoints: ## a savepoint of each state backend restored into each other one, a
 
 .PHONY: chaos-plan
 chaos-plan: ## the faults of SEED, without any of them
-	@HOLDFAST_TEST_SEED=$(SEED) go test ./integration/e2e/chaos -count=1 -run='^TestChaos$$' -plan -v | grep -v '^\(ok\|PASS\|===\|---\)'
+	@HOLDFAST_TEST_SEED=$(SEED) go test -tags=full ./integration/e2e/chaos -count=1 -run='^TestChaos$$' -plan -v | grep -v '^\(ok\|PASS\|===\|---\)'
 
 .PHONY: fuzz
 fuzz: ## every fuzzer for FUZZ_TIME each, one after the other (their seeds run in test-unit)
@@ -278,7 +289,7 @@ model-full: ## every configuration and every mutation of the models (half an hou
 
 .PHONY: bench
 bench: ## the benchmarks of single packages: figures, no verdict
-	go test -run='^$$' -p=1 $(BENCH_ARGS) ./raftstore/... ./stateserver/storage/... ./stateserver/backend/... ./clients/go/...
+	go test -tags=full -run='^$$' -p=1 $(BENCH_ARGS) ./raftstore/... ./stateserver/storage/... ./stateserver/backend/... ./clients/go/...
 
 .PHONY: figures
 figures: ## write the tables of docs/performance.md and README.md from the raw results of scripts/bench-figures.sh
@@ -300,31 +311,31 @@ bench-avro: ## Avro that a Go program decodes itself, beside Flink (FLINK_LIB): 
 .PHONY: bench-postgres-source
 bench-postgres-source: postgres ## the reader of the PostgreSQL source beside Debezium's embedded engine: twelve minutes
 	integration/debezium/debezium.sh
-	go test ./integration/debezium -run='^$$' -bench=. -benchtime=3x -timeout=30m $(TEST_ARGS)
+	go test -tags=full ./integration/debezium -run='^$$' -bench=. -benchtime=3x -timeout=30m $(TEST_ARGS)
 
 .PHONY: bench-sql-modes
 bench-sql-modes: ## delegating views on tenfold tables, and the database's time for recomputed views: four minutes
-	scripts/postgres-newest.sh --extensions go test ./integration/e2e/sql -v -run='^$$' -bench='Delegation|Share' -benchtime=1x -timeout=1h $(TEST_ARGS)
+	scripts/postgres-newest.sh --extensions go test -tags=full ./integration/e2e/sql -v -run='^$$' -bench='Delegation|Share' -benchtime=1x -timeout=1h $(TEST_ARGS)
 
 .PHONY: bench-sql-serve
 bench-sql-serve: ## 100 served views, while they are created under pgbench and then while idle: twenty minutes
-	scripts/postgres-newest.sh go test ./integration/e2e/sql -v -run='^$$' -bench=Serve -benchtime=1x -timeout=1h -sql.views=100 $(TEST_ARGS)
+	scripts/postgres-newest.sh go test -tags=full ./integration/e2e/sql -v -run='^$$' -bench=Serve -benchtime=1x -timeout=1h -sql.views=100 $(TEST_ARGS)
 
 .PHONY: bench-sql-large
 bench-sql-large: postgres ## views of ten million orders beside a refresh and any pg_ivm, and of 50 million on a small node: an hour, 25 GB of disk
-	HOLDFAST_TEST_PATIENCE=30m go test ./integration/e2e/sql -v -run='^$$' -bench='LargeView|SmallNode' -benchtime=1x -timeout=3h -sql.orders=10000000 $(TEST_ARGS)
+	HOLDFAST_TEST_PATIENCE=30m go test -tags=full ./integration/e2e/sql -v -run='^$$' -bench='LargeView|SmallNode' -benchtime=1x -timeout=3h -sql.orders=10000000 $(TEST_ARGS)
 
 .PHONY: bench-sql
 bench-sql: postgres ## SQL's latency and growth, Nexmark beside Flink (FLINK_LIB), and TPC-H (TPCH_DIR) beside a refresh: an hour
-	HOLDFAST_TEST_PATIENCE=10m go test ./integration/e2e/sql -v -run='^$$' -bench=. -benchtime=1x -timeout=2h -sql.tpch='$(TPCH_DIR)' $(TEST_ARGS)
+	HOLDFAST_TEST_PATIENCE=10m go test -tags=full ./integration/e2e/sql -v -run='^$$' -bench=. -benchtime=1x -timeout=2h -sql.tpch='$(TPCH_DIR)' $(TEST_ARGS)
 
 .PHONY: bench-languages
 bench-languages: ## failover, and the cost of an idle and of a restored job, in each language: a quarter of an hour
-	go test ./integration/generated -run='^$$' -bench=. -benchtime=1x -timeout=1h $(TEST_ARGS)
+	go test -tags=full ./integration/generated -run='^$$' -bench=. -benchtime=1x -timeout=1h $(TEST_ARGS)
 
 .PHONY: bench-backlog
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes
-	go test ./integration/sinks -run='^$$' -bench=Checkpoint_Backlog -benchtime=1x $(TEST_ARGS)
+	go test -tags=full ./integration/sinks -run='^$$' -bench=Checkpoint_Backlog -benchtime=1x $(TEST_ARGS)
 
 LARGE_STATE_TURNS ?= holdfast:0.12,flink:0.12,holdfast:1.2,flink:1.2,holdfast:12,flink:12
 .PHONY: bench-large-state
@@ -418,8 +429,8 @@ fix-proto: proto ## the same as proto
 
 ##@ Tools
 
-.PHONY: needs-build needs-test
-needs-build needs-test:
+.PHONY: needs-build needs-ci needs-all
+needs-build needs-ci needs-all:
 	@scripts/needs.sh $(@:needs-%=%)
 
 .PHONY: go-env

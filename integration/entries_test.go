@@ -1,3 +1,5 @@
+//go:build full
+
 package integration
 
 import (
@@ -155,9 +157,6 @@ const manyElements = 1_000_000
 
 // TestManyElements fills a list and a map of one key, many elements a record, and reads all of them.
 func TestManyElements(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it writes some hundred MB")
-	}
 	c := harness.InProcess(t, harness.Options{Size: 1})
 	for _, v := range c.ClientEnv() {
 		name, value, _ := strings.Cut(v, "=")

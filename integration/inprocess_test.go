@@ -81,34 +81,6 @@ func TestRestartStrategy_Decides(t *testing.T) {
 	scenario.RestartStrategies(t, harness.InProcess(t, harness.Options{}))
 }
 
-func TestAddedSplits_Memory(t *testing.T) {
-	scenario.AddedSplits(t, harness.InProcess(t, harness.Options{}), "", 100)
-}
-
-func TestAddedSplits_Filesystem(t *testing.T) {
-	scenario.AddedSplits(t, harness.InProcess(t, harness.Options{}), "filesystem", 100)
-}
-
-func TestAddedSplits_WithoutCheckpoints(t *testing.T) {
-	scenario.AddedSplits(t, harness.InProcess(t, harness.Options{}), "", 0)
-}
-
-func TestAddedPartitions_Memory(t *testing.T) {
-	scenario.AddedPartitions(t, harness.InProcess(t, harness.Options{}), "")
-}
-
-func TestAddedPartitions_Rocksdb(t *testing.T) {
-	scenario.AddedPartitions(t, harness.InProcess(t, harness.Options{}), "rocksdb")
-}
-
-func TestBoundedKills_Memory(t *testing.T) {
-	scenario.BoundedKills(t, harness.InProcess(t, harness.Options{}), "")
-}
-
-func TestBoundedKills_Filesystem(t *testing.T) {
-	scenario.BoundedKills(t, harness.InProcess(t, harness.Options{}), "filesystem")
-}
-
 func TestBoundedSource_Finishes(t *testing.T) {
 	scenario.BoundedSource(t, harness.InProcess(t, harness.Options{}))
 }
@@ -157,10 +129,6 @@ func TestZombie_PrintsNothingTwice(t *testing.T) {
 	scenario.ZombieWithoutCheckpoints(t, harness.InProcess(t, harness.Options{}))
 }
 
-func TestRandomFaults_CountOnce(t *testing.T) {
-	scenario.RandomFaults(t, harness.InProcess(t, harness.Options{Tune: mixed, Proxied: true}), harness.Faults(), harness.Seed())
-}
-
 func TestHostKill_WhileASubtaskWaits(t *testing.T) {
 	scenario.WaitingBesideResume(t, harness.InProcess(t, harness.Options{}), 3)
 }
@@ -179,14 +147,6 @@ func TestRollingRestart_GoesUnnoticed(t *testing.T) {
 
 func TestClient_OfALaterReleaseWorks(t *testing.T) {
 	scenario.NewerClient(t, harness.InProcess(t, harness.Options{}))
-}
-
-func TestDeafHost_OperatorsGoElsewhere(t *testing.T) {
-	scenario.DeafHost(t, harness.InProcess(t, harness.Options{Proxied: true}))
-}
-
-func TestPartitions_CountOnce(t *testing.T) {
-	scenario.Partitions(t, harness.InProcess(t, harness.Options{Proxied: true}))
 }
 
 func TestLaggingNode_LoadsASnapshot(t *testing.T) {

@@ -27,16 +27,6 @@ func TestMembership_TransferLeadership(t *testing.T) {
 	scenario.TransferLeadership(t, harness.InProcess(t, harness.Options{}), 5)
 }
 
-func TestAddresses_AllNodesMove(t *testing.T) {
-	c := harness.InProcess(t, harness.Options{})
-	scenario.AddressesChange(t, c, 2, c.MoveAll)
-}
-
-func TestAddresses_PodsOneAfterTheOther(t *testing.T) {
-	c := harness.Pods(t, harness.Options{})
-	scenario.AddressesChange(t, c, 1, c.Reschedule)
-}
-
 // A minority that stays away after everything was killed keeps nobody from
 // coming back: the others know their cluster from their own disks.
 func TestAllNodesKilled_MajorityComesBackAlone(t *testing.T) {

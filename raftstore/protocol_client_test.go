@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"

@@ -12,7 +12,7 @@ time=$1 pattern=${2:-.}
 mapfile -t packages < <(git grep -lE '^func Fuzz[A-Z]' -- '*_test.go' | xargs -rn1 dirname | sort -u | sed 's|^|./|')
 fuzzers=()
 for p in "${packages[@]}"; do
-  while read -r name; do fuzzers+=("$p $name"); done < <(go test -list '^Fuzz' "$p" | grep '^Fuzz' | grep -E -- "$pattern" || true)
+  while read -r name; do fuzzers+=("$p $name"); done < <(go test -tags=full -list '^Fuzz' "$p" | grep '^Fuzz' | grep -E -- "$pattern" || true)
 done
 [ ${#fuzzers[@]} -gt 0 ] || { echo "fuzz.sh: no fuzzer matches $pattern" >&2; exit 2; }
 
@@ -22,7 +22,7 @@ failed=()
 for f in "${fuzzers[@]}"; do
   read -r package name <<<"$f"
   begin=$SECONDS
-  if go test -run='^$' -fuzz="^$name\$" -fuzztime="$time" -fuzzminimizetime=20s -parallel="${FUZZ_PARALLEL:-1}" "$package" >"$out" 2>&1; then
+  if go test -tags=full -run='^$' -fuzz="^$name\$" -fuzztime="$time" -fuzzminimizetime=20s -parallel="${FUZZ_PARALLEL:-1}" "$package" >"$out" 2>&1; then
     printf '%-28s %-36s ok    %4d s  %s\n' "$name" "$package" $((SECONDS - begin)) "$(grep -o 'execs: .*' "$out" | tail -n 1)"
   else
     printf '%-28s %-36s FOUND %4d s\n' "$name" "$package" $((SECONDS - begin))

@@ -1,13 +1,13 @@
 #!/usr/bin/env bash
-# needs.sh build|test [--install] - names each tool that the build or the tests need and this machine lacks, and how to get it.
-# With --install, which needs root, missing Debian packages are installed first.
+# needs.sh build|ci|all [--install] - names each tool that this machine lacks, and how to get it: for the build and `make test`, for
+# `make test-ci`, or for `make test-all`. With --install, which needs root, missing Debian packages are installed first.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
 goal=${1:-} install=${2:-}
 case "$goal $install" in
-  'build ' | 'test ' | 'build --install' | 'test --install') ;;
-  *) echo "usage: needs.sh build|test [--install]" >&2; exit 2 ;;
+  'build ' | 'ci ' | 'all ' | 'build --install' | 'ci --install' | 'all --install') ;;
+  *) echo "usage: needs.sh build|ci|all [--install]" >&2; exit 2 ;;
 esac
 go_version=$(awk '$1 == "go" { print $2; exit }' go.mod)
 
@@ -33,9 +33,9 @@ look() {
   complete=true packages=
   need "Go $go_version or newer" "download it from https://go.dev/dl; Debian's may be older" go_from_mod
   need make 'apt-get install make' has make
-  [ "$goal" = test ] || return 0
+  [ "$goal" != build ] || return 0
   need git 'apt-get install git' has git
-  need 'a C compiler, for the Kafka engine librdkafka' 'apt-get install gcc libc6-dev' has gcc
+  need 'a C compiler, for the race detector and librdkafka' 'apt-get install gcc libc6-dev' has gcc
   need 'flock and setsid' 'apt-get install util-linux' eval 'has flock && has setsid'
   need 'a Java development kit, 17 or newer' 'apt-get install openjdk-17-jdk-headless' java_17
   need Maven 'apt-get install maven' has mvn
@@ -45,6 +45,16 @@ look() {
   need 'xz, to unpack the stored data of releases' 'apt-get install xz-utils' has xz
   need 'curl, to test the cookbook' 'apt-get install curl' has curl
   need 'openssl, to test the commands of docs/reference/security.md' 'apt-get install openssl' has openssl
+  need 'MariaDB, to test a sink in Python' 'apt-get install mariadb-server-core' eval 'has mariadbd || has /usr/sbin/mariadbd'
+  [ "$goal" = all ] || return 0
+  need 'root, to mount small disks and to install the packages' 'use a virtual machine' test "$(id -u)" = 0
+  need 'mkfs.ext4, for a disk that hangs' 'apt-get install e2fsprogs' has mkfs.ext4
+  need 'Ruby with gRPC' 'apt-get install ruby ruby-grpc ruby-grpc-tools' eval 'ruby -rgrpc -e 0 && has protoc && has grpc_ruby_plugin'
+  need Chromium 'apt-get install chromium fonts-liberation fonts-dejavu-core' has "${HOLDFAST_CHROMIUM:-chromium}"
+  need 'micromamba, for the newest PostgreSQL and Kubernetes' 'see https://mamba.readthedocs.io' has micromamba
+  for tool in debootstrap rpm umoci mandoc ip:iproute2; do
+    need "${tool%:*}, to test the packages" "apt-get install ${tool#*:}" has "${tool%:*}"
+  done
 }
 
 look
@@ -56,4 +66,5 @@ if [ -n "$packages" ] && [ -n "$install" ]; then
   hash -r
   look
 fi
+[ -z "$packages" ] || echo "As root, \`scripts/needs.sh $goal --install\` installs these Debian packages." >&2
 $complete

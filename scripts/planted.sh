@@ -36,19 +36,19 @@ esac
 # What the tests build themselves has the bug too: the go command takes it from GOFLAGS, the harness from
 # HOLDFAST_TEST_PLANTED.
 run() { # run BUG PACKAGE TESTS CHECKS [FLAGS...]
-  local rapid=() tags=() patches=()
+  local rapid=() tags=(-tags=full) patches=()
   [ "$1" = - ] || patches=("$1")
   # Tests of a version gate are those of the release after this one.
   if [[ $3 == TestNext_* ]]; then
-    patches+=(next-release) tags=(-tags=next_version)
+    patches+=(next-release) tags=('-tags=full,next_version')
   fi
-  grep -qlE '"pgregory.net/rapid"' "$2"/*_test.go && rapid=(-rapid.seed="${HOLDFAST_TEST_SEED:-1}" -rapid.checks="$4" -rapid.nofailfile -rapid.shrinktime=1s)
+  grep -qlE '"pgregory.net/rapid"' "$2"/*_test.go && rapid=(-rapid.checks="$4" -rapid.nofailfile -rapid.shrinktime=1s)
   # The compiler runs as in the Makefile, and gives way to the tests of other bugs.
   local flags="${GOFLAGS:-} '-toolexec=nice env GOGC=off GOMEMLIMIT=3GiB'"
   if [ ${#patches[@]} -gt 0 ]; then
     flags="$flags -overlay=$(scripts/overlay.sh "$(mktemp -d "$tmp/XXXXXX")" "${patches[@]}")" || return 3
   fi
-  HOLDFAST_TEST_PLANTED=${1#-} HOLDFAST_TEST_PATIENCE=${HOLDFAST_TEST_PATIENCE:-20s} GOFLAGS=$flags \
+  HOLDFAST_TEST_INSTRUCTIONS=1 HOLDFAST_TEST_PLANTED=${1#-} HOLDFAST_TEST_PATIENCE=${HOLDFAST_TEST_PATIENCE:-20s} GOFLAGS=$flags \
     go test -count=1 -vet=off -timeout=10m "${tags[@]}" "${@:5}" -run="^${3//|/|^}" "$2" "${rapid[@]}"
 }
 

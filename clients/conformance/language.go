@@ -15,8 +15,7 @@ import (
 )
 
 const (
-	// EnvLanguages names the languages, separated by commas; not set: all whose toolchain
-	// is there.
+	// EnvLanguages names the languages, separated by commas. By default all are tested.
 	EnvLanguages = "HOLDFAST_CONFORMANCE"
 	// EnvPlantedBug is told to the operators of planted/.
 	EnvPlantedBug = "HOLDFAST_PLANTED_BUG"
@@ -64,9 +63,7 @@ func Chosen(modes ...Mode) ([]Language, error) {
 	names := strings.FieldsFunc(os.Getenv(EnvLanguages), func(r rune) bool { return r == ',' })
 	if len(names) == 0 {
 		for _, l := range all {
-			if l.missing() == nil {
-				names = append(names, l.Name)
-			}
+			names = append(names, l.Name)
 		}
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package apicurio tests the formats of a Schema Registry against a real one: Apicurio Registry, through its copy of Confluent's API.
 package apicurio
 
@@ -27,9 +29,6 @@ import (
 type registry string
 
 func start(t *testing.T) registry {
-	if os.Getenv("HOLDFAST_TEST_APICURIO") == "" {
-		t.Skip("it downloads and starts a registry, so it runs only in `make test-registry`")
-	}
 	address := testport.Free(t, 1)[0]
 	_, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package debezium tests the copy of a table through the real Debezium, a real Kafka and the sink for PostgreSQL.
 package debezium
 
@@ -27,13 +29,14 @@ import (
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/child"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
 func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
 
-var seed = flag.Uint64("changes-seed", 1, "the seed of the random changes")
+var seed = flag.Uint64("changes-seed", testseed.First(), "the seed of the random changes")
 
 const patience = 2 * time.Minute
 

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -99,7 +101,7 @@ const maxPeak = 100 << 20
 func needRoot(t *testing.T) {
 	t.Helper()
 	if os.Getuid() != 0 {
-		t.Skip("needs root: it mounts file systems in a mount namespace of its own, and starts processes of another user")
+		t.Fatal("needs root: it mounts file systems in a mount namespace of its own, and starts processes of another user")
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -164,9 +166,6 @@ func (e *javaExample) prints(o *harness.Operator, want string) {
 // TestJava_QuickStart follows the page in an empty project: with the client from a clone, and then from the jar that this has made.
 // The blocks of the page are marked for the reader only to keep Maven out of TestPages_CommandsWork.
 func TestJava_QuickStart(t *testing.T) {
-	if os.Getenv("HOLDFAST_TEST_JAVA_INSTALL") == "" {
-		t.Skip("Maven runs six times, which takes minutes: set HOLDFAST_TEST_JAVA_INSTALL=1, as `make test-installations` does")
-	}
 	const page, jar = "docs/quickstart-java.md", "holdfast-0.5.0.jar"
 	kafka, root, kept := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)[1], harness.ModuleRoot(t), t.TempDir()
 	text := strings.ReplaceAll(readText(t, root, page), "```bash reader", "```bash")

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -13,9 +15,6 @@ import (
 
 // TestQuickStart_TenMillionKeys follows each quick start, and gives its job ten million more words before the page cleans up.
 func TestQuickStart_TenMillionKeys(t *testing.T) {
-	if !harness.LargeState() {
-		t.Skip("make many-keys runs this test")
-	}
 	kafka := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)[1]
 	for _, page := range []struct {
 		language string

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -9,29 +11,12 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
-	"github.com/holdfast-io/holdfast/integration/harness/testop"
 	"github.com/holdfast-io/holdfast/integration/scenario"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-func TestMain(m *testing.M) {
-	kafkaOperator()
-	ordersOperator()
-	nightlyProgram()
-	throughOperator()
-	rescaledProgram()
-	testop.Main(m)
-}
-
-// cluster starts nodes as processes, as a user would.
-func cluster(t *testing.T, o harness.Options) *harness.Cluster {
-	t.Helper()
-	harness.RequireEnv(t, harness.EnvBin)
-	return harness.Processes(t, o)
-}
-
-func TestProcess_LeaderKill(t *testing.T) {
-	scenario.LeaderKill(t, cluster(t, harness.Options{SnapshotThreshold: 500}), harness.Kills())
+func init() {
+	programs = []func(){kafkaOperator, ordersOperator, nightlyProgram, throughOperator, rescaledProgram}
 }
 
 // TestProcess_Socket: operator and command line reach a node by its Unix socket alone.
@@ -54,14 +39,6 @@ func TestProcess_Socket(t *testing.T) {
 }
 
 func TestProcess_Health(t *testing.T) { scenario.Health(t, cluster(t, harness.Options{})) }
-
-func TestProcess_Kills(t *testing.T) {
-	scenario.Kills(t, cluster(t, harness.Options{SnapshotThreshold: 2000}), harness.Kills())
-}
-
-func TestProcess_FollowerKill(t *testing.T) { scenario.FollowerKill(t, cluster(t, harness.Options{})) }
-
-func TestProcess_HostKill(t *testing.T) { scenario.HostKill(t, cluster(t, harness.Options{})) }
 
 func TestProcess_HostKillWhileASubtaskWaits(t *testing.T) {
 	scenario.WaitingBesideResume(t, cluster(t, harness.Options{}), 2)
@@ -109,7 +86,7 @@ func TestProcess_RollingUpgrade(t *testing.T) {
 // Its nodes begin with the holdfastd of the first release, which make build-released builds.
 func TestProcess_UpgradeFromRelease(t *testing.T) {
 	if _, err := os.Stat(filepath.Join(os.Getenv(harness.EnvBin), harness.ReleasedBuild)); err != nil {
-		t.Skipf("run `make build-released` first, which builds the node that is upgraded: %v", err)
+		t.Fatalf("run `make build-released` first, which builds the node that is upgraded: %v", err)
 	}
 	scenario.UpgradeFromRelease(t, cluster(t, harness.Options{SnapshotThreshold: 500, Program: harness.ReleasedBuild}))
 }
@@ -119,10 +96,6 @@ func TestProcess_Downgrade(t *testing.T) {
 }
 
 func TestProcess_OldNodeJoins(t *testing.T) { scenario.OldNodeJoins(t, cluster(t, harness.Options{})) }
-
-func TestProcess_AllNodesRestart(t *testing.T) {
-	scenario.AllNodesRestart(t, cluster(t, harness.Options{SnapshotThreshold: 500}), harness.Restarts())
-}
 
 func TestProcess_MinorityLost(t *testing.T) {
 	scenario.MinorityLost(t, cluster(t, harness.Options{Size: 5}))
@@ -157,13 +130,11 @@ func TestProcess_PartitionsWithABridge(t *testing.T) {
 }
 
 func TestProcess_HungDisk(t *testing.T) {
-	harness.RequireEnv(t, harness.EnvBin)
 	disk := harness.HangingDisk(t)
 	scenario.HungDisk(t, cluster(t, harness.Options{DataDirs: map[int]string{1: disk.Dir()}}), 1, disk)
 }
 
 func TestProcess_FullDisk(t *testing.T) {
-	harness.RequireEnv(t, harness.EnvBin)
 	disk := harness.SmallDisk(t, 32)
 	scenario.FullDisk(t, cluster(t, harness.Options{DataDirs: map[int]string{1: disk.Dir()}}), 1, disk)
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -121,9 +123,6 @@ func withProseSteps(t *testing.T, page []*block) (all []*block) {
 
 // TestTutorial_Installations runs the tutorial's first job with each client installed from a package, and from a git URL.
 func TestTutorial_Installations(t *testing.T) {
-	if os.Getenv("HOLDFAST_TEST_INSTALLATIONS") == "" {
-		t.Skip("make test-installations runs this test")
-	}
 	harness.RequireEnv(t, harness.EnvBin)
 	for _, language := range tutorialLanguages {
 		for _, way := range []string{"package", "git"} {

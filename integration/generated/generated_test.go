@@ -1,3 +1,5 @@
+//go:build full
+
 package generated
 
 import (
@@ -16,13 +18,14 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 var (
 	languages = flag.String("languages", strings.Join(Languages, ","), "the clients to run; generated cases take turns among them")
-	firstSeed = flag.Uint64("seed", 1, "the seed of the first case; the next case has the next seed")
-	cases     = flag.Int("cases", 0, "how many cases each test runs; 0: as many as -for allows")
-	duration  = flag.Duration("for", 5*time.Second, "how long each test starts new cases, unless -cases is given")
+	firstSeed = flag.Uint64("seed", testseed.First(), "the seed of the first case; the next case has the next seed")
+	cases     = flag.Int("cases", 24, "how many cases each test runs")
+	duration  = flag.Duration("for", 0, "how long each test starts further cases")
 	atATime   = flag.Int("at-a-time", 6, "how many cases run at a time")
 	with      = flag.String("with", "", "only cases with all of these traits, such as sessions,rescale")
 	without   = flag.String("without", "", "only cases with none of these traits")
@@ -177,7 +180,7 @@ func explore(t *testing.T, s search, generate func(seed uint64) job.Case, run fu
 	more := func() bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return len(failed) < *failures && (count < s.cases || s.cases == 0 && time.Since(begin) < *duration)
+		return len(failed) < *failures && (count < s.cases || time.Since(begin) < *duration)
 	}
 	seed := *firstSeed
 	for passedOver := 0; more(); seed++ {
@@ -244,6 +247,6 @@ func report(t *testing.T, f failure, shrinkFor time.Duration, run func(job.Case,
 	if small.String() != f.String() {
 		shrunk = fmt.Sprintf("\nSo does this smaller case:%s\n%s", listed(f.problems), small)
 	}
-	t.Errorf("the case of seed %d differs from the reference in %s:%s%s\nTo repeat it: go test ./integration/generated -run TestGolden -languages %s -golden %s",
+	t.Errorf("the case of seed %d differs from the reference in %s:%s%s\nTo repeat it: go test -tags=full ./integration/generated -run TestGolden -languages %s -golden %s",
 		f.seed, f.language, first, shrunk, f.language, file)
 }

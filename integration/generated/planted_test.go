@@ -1,7 +1,8 @@
+//go:build full
+
 package generated
 
 import (
-	"os"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
@@ -17,9 +18,6 @@ func TestFocus_Timers(t *testing.T)              { focus(t, "java", false, 6, "t
 func TestFocus_Timeouts(t *testing.T)            { focus(t, "go", false, 10, "timeout") }
 
 func focus(t *testing.T, language string, history bool, cases int, traits ...string) {
-	if _, set := os.LookupEnv("HOLDFAST_TEST_PLANTED"); !set {
-		t.Skip("scripts/planted.sh runs it")
-	}
 	s := search{languages: []string{language}, with: traits, without: append(words(*without), string(job.KillNode)), cases: cases, atATime: *atATime}
 	explore(t, s, func(seed uint64) job.Case { return Generate(seed, history) }, NewRig(t, 1, language).Run)
 }

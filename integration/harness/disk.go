@@ -18,11 +18,11 @@ type Disk struct {
 }
 
 // HangingDisk returns an ext4 in a file, which can be stopped. Without the right to
-// mount the test is skipped; nodes in process show the same with a hook.
+// mount the test fails; nodes in process show the same with a hook.
 func HangingDisk(t testing.TB) *Disk {
 	t.Helper()
 	d := &Disk{t: t, mount: t.TempDir()}
-	d.mountOrSkip(d.image(128)...)
+	d.mountWith(d.image(128)...)
 	return d
 }
 
@@ -50,17 +50,17 @@ func (d *Disk) image(mib int64) [][]string {
 func SmallDisk(t testing.TB, mib int) *Disk {
 	t.Helper()
 	d := &Disk{t: t, mount: t.TempDir()}
-	d.mountOrSkip([]string{"mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", mib), "tmpfs", d.mount})
+	d.mountWith([]string{"mount", "-t", "tmpfs", "-o", fmt.Sprintf("size=%dm", mib), "tmpfs", d.mount})
 	return d
 }
 
-func (d *Disk) mountOrSkip(commands ...[]string) {
+func (d *Disk) mountWith(commands ...[]string) {
 	d.t.Helper()
 	if os.Geteuid() != 0 {
-		d.t.Skip("a disk of its own needs root, to mount it")
+		d.t.Fatal("a disk of its own needs root, to mount it")
 	}
 	if err := d.tryMount(commands...); err != nil {
-		d.t.Skipf("a disk of its own needs the right to mount: %v", err)
+		d.t.Fatalf("a disk of its own needs the right to mount: %v", err)
 	}
 }
 

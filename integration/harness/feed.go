@@ -36,7 +36,7 @@ type Feed struct {
 // NewFeed makes an empty feed.
 func NewFeed(t testing.TB, partitions, keys int) *Feed {
 	t.Helper()
-	f := &Feed{Path: filepath.Join(t.TempDir(), "feed"), Seed: uint64(time.Now().UnixNano()), Keys: keys, Partitions: partitions, t: t, head: make([]int64, partitions)}
+	f := &Feed{Path: filepath.Join(t.TempDir(), "feed"), Seed: Seed(), Keys: keys, Partitions: partitions, t: t, head: make([]int64, partitions)}
 	file, err := os.Create(f.Path)
 	require.NoError(t, err)
 	f.file = file

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 // Heavier runs are asked for by environment variables, so that one command
@@ -38,13 +39,11 @@ func Restarts() int { return number("HOLDFAST_TEST_RESTARTS", 3) }
 func Rolls() int { return number("HOLDFAST_TEST_ROLLS", 1) }
 
 // Faults returns how many steps the random faults take (HOLDFAST_TEST_FAULTS,
-// default 10), and Seed where they begin (HOLDFAST_TEST_SEED, default the time).
+// default 10).
 func Faults() int { return number("HOLDFAST_TEST_FAULTS", 10) }
 
-// Seed is described at Faults.
-func Seed() uint64 {
-	return uint64(number("HOLDFAST_TEST_SEED", int(time.Now().UnixNano()>>10)))
-}
+// Seed returns the seed of random faults and input (HOLDFAST_TEST_SEED, default 1).
+func Seed() uint64 { return testseed.First() }
 
 // CrashRuns returns how often each crash point is met with each action
 // (HOLDFAST_TEST_CRASHPOINTS, default 3; 20 for the acceptance).
@@ -151,29 +150,18 @@ const (
 	EnvHDFS  = "HOLDFAST_TEST_HDFS" // host:port of a name node
 )
 
-// RequireEnv returns the values of variables of the end-to-end tier. Without
-// any of them the test is skipped; with only some of them it fails, since
-// something meant to run it.
+// RequireEnv returns the values of variables of the end-to-end tier. It fails the test if one is not set.
 func RequireEnv(t testing.TB, names ...string) []string {
 	t.Helper()
-	out := make([]string, 0, len(names))
-	missing := ""
-	for _, n := range names {
-		v := os.Getenv(n)
-		if v == "" {
-			missing += " " + n
+	var values []string
+	for _, name := range names {
+		value := os.Getenv(name)
+		if value == "" {
+			t.Fatalf("%s is not set; `make test-e2e` and the other test targets set it", name)
 		}
-		out = append(out, v)
+		values = append(values, value)
 	}
-	switch {
-	case missing == "":
-		return out
-	case os.Getenv(EnvKafka)+os.Getenv(EnvBin)+os.Getenv(EnvS3)+os.Getenv(EnvHDFS) == "":
-		t.Skip("needs processes and real servers: run `make test-e2e`")
-	default:
-		t.Fatalf("not set:%s; run `make test-e2e`, which provides all of them", missing)
-	}
-	return nil
+	return values
 }
 
 func number(env string, fallback int) int {

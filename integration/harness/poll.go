@@ -41,6 +41,7 @@ func poll(patience, limit time.Duration, f func() error) error {
 	lastNews := begin
 	seen := map[string]bool{}
 	for {
+		polled := time.Now()
 		err := f()
 		if err == nil {
 			return nil
@@ -56,6 +57,6 @@ func poll(patience, limit time.Duration, f func() error) error {
 		if waited > limit || time.Since(lastNews) > patience {
 			return err
 		}
-		time.Sleep(await.Pause(waited))
+		await.Rest(begin, polled)
 	}
 }

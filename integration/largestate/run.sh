@@ -15,4 +15,4 @@ if [[ $turns == *flink* ]]; then
   fi
   javac -proc:none -nowarn -cp "$built/flink/*" -d "$built/classes" $here/flink/LargeState.java
 fi
-HOLDFAST_TEST_BIN=$built go test $here -count=1 -v -timeout 3h -turns "$turns" -programs "$built" "${@:2}"
+HOLDFAST_TEST_BIN=$built go test -tags=full $here -count=1 -v -timeout 3h -turns "$turns" -programs "$built" "${@:2}"

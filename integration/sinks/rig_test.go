@@ -1,3 +1,5 @@
+//go:build full
+
 // Package sinks tests the sinks for PostgreSQL, files and functions, with Go programs and nodes in the test's process.
 package sinks
 

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package sources tests the file source, sources with a cursor and asynchronous calls, with Go programs and a node in the test's process.
 package sources
 

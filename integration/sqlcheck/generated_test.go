@@ -1,3 +1,5 @@
+//go:build full
+
 package sqlcheck_test
 
 import (
@@ -11,7 +13,7 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("sql.seed", testseed.OfCommit(), "the seed of the first schema")
+	firstSeed  = flag.Uint64("sql.seed", testseed.First(), "the seed of the first schema")
 	queryCount = flag.Uint64("sql.queries", 500, "the number of generated queries")
 )
 
@@ -37,8 +39,8 @@ func runGenerated(t *testing.T, count uint64, subqueries, windows bool) {
 		}
 	}
 	t.Logf("%d answers compared: %d with rows, %d with an error", answers, filled, held)
-	if filled < answers/5 { // the share varies with the schema, and a short run has only one
-		t.Errorf("only %d of %d answers had rows, want at least a fifth", filled, answers)
+	if filled < answers/2 {
+		t.Errorf("only %d of %d answers had rows, want at least half", filled, answers)
 	}
 }
 

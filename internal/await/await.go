@@ -14,6 +14,13 @@ func Pause(waited time.Duration) time.Duration {
 	return min(2*time.Millisecond+waited/20, 50*time.Millisecond)
 }
 
+// Rest sleeps between two polls of a wait that started at `begin`. The last poll started at `polled`. A costly poll, such as one that
+// runs psql, adds to the [Pause], but at most a tenth of the time waited so far.
+func Rest(begin, polled time.Time) {
+	waited := time.Since(begin)
+	time.Sleep(Pause(waited) + min(4*time.Since(polled), waited/10, 200*time.Millisecond))
+}
+
 // Patience returns how long a test waits for something that must happen: a minute, or the duration in HOLDFAST_TEST_PATIENCE. It
 // only ends tests that hang, so no correct run should come near it.
 func Patience() time.Duration {
@@ -27,8 +34,10 @@ func Patience() time.Duration {
 // logs the result of each `instead` function, which describes the actual state.
 func Until(t testing.TB, patience time.Duration, what string, ok func() bool, instead ...func() string) {
 	t.Helper()
-	for begin := time.Now(); !ok(); time.Sleep(Pause(time.Since(begin))) {
+	begin := time.Now()
+	for polled := begin; !ok(); polled = time.Now() {
 		if time.Since(begin) < patience {
+			Rest(begin, polled)
 			continue
 		}
 		for _, f := range instead {

@@ -30,6 +30,9 @@ var (
 	functions = flag.Bool("functions", false, "tell how many of the instructions are in which function")
 )
 
+// envCount, if set, makes Check count instructions as well as allocations.
+const envCount = "HOLDFAST_TEST_INSTRUCTIONS"
+
 // limitsFile is the file that stores the limits, relative to the directory of the package under test.
 const limitsFile = "testdata/instructions.json"
 
@@ -141,8 +144,8 @@ func mallocs() uint64 {
 // Check fails the test if the work that `run` does between Begin and End exceeds the package's limits for this test. `records` is
 // the number of records per batch. `run` is called both here and in a child process, so the test must have no other effects.
 //
-// If instructions cannot be counted, only allocations are compared, and the test is skipped with the reason. In CI (CI=true) the
-// test fails instead, so that the check cannot be skipped everywhere.
+// Allocations are always compared. Instructions are counted if HOLDFAST_TEST_INSTRUCTIONS is set, as in `make test-unit`. The test then
+// fails if the machine refuses that, and is skipped on a platform for which no counter exists.
 func Check(t *testing.T, records int, run func(m *Meter)) {
 	t.Helper()
 	switch {
@@ -155,13 +158,13 @@ func Check(t *testing.T, records int, run func(m *Meter)) {
 		t.Skip("counting covered lines takes instructions of its own")
 	}
 	c := Cost{Allocations: allocations(run)}
-	if testing.Short() { // instructions are counted step by step, which is slow
+	if !*update && os.Getenv(envCount) == "" { // instructions are counted step by step, which is slow
 		compare(t, c)
 		return
 	}
 	s, refused := count(t.Name(), *functions)
 	switch {
-	case refused != nil && (!errors.Is(refused, errRefused) || *update || os.Getenv("CI") == "true" && countable):
+	case refused != nil && (!errors.Is(refused, errRefused) || *update || countable):
 		t.Fatal(refused)
 	case refused == nil:
 		c.Instructions = math.Round(float64(s.all)/float64(records)*10) / 10

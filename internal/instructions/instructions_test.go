@@ -1,3 +1,5 @@
+//go:build full
+
 package instructions
 
 import (
@@ -19,7 +21,7 @@ func loop(steps int) {
 }
 
 func TestCount_IsOfTheWorkAlone(t *testing.T) {
-	if race.Enabled || testing.Short() {
+	if race.Enabled {
 		t.Skip("single steps are slow")
 	}
 	counts := map[int]int64{}

@@ -11,6 +11,8 @@ import (
 	"runtime/metrics"
 	"slices"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 var factor = flag.Int("mutants", 1, "try this many times the usual number of mutants of each seed")
@@ -37,7 +39,7 @@ func Fuzz(f *testing.F, seeds [][]byte, count int, check func(t *testing.T, data
 	defer debug.SetMemoryLimit(debug.SetMemoryLimit(heapLimit))
 	debug.FreeOSMemory()
 	f.Fuzz(func(t *testing.T, seed []byte) {
-		random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE(seed)), 0))
+		random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE(seed)), testseed.First()-1))
 		try(t, seed, check)
 		for i := 0; i < each && !t.Failed(); i++ {
 			try(t, mutate(random, seed, seeds[random.IntN(len(seeds))]), check)

@@ -1,18 +1,24 @@
-// Package testseed chooses the seeds of generated tests.
+// Package testseed gives generated tests their seeds.
 package testseed
 
 import (
-	"hash/crc32"
+	"fmt"
 	"os"
-	"os/exec"
+	"strconv"
 )
 
-// OfCommit returns the first seed of generated tests. It follows from the commit, so that each commit tries other cases, and a
-// repeated run tries the same ones. It is 1 outside a Git checkout, and for a planted bug, which that seed is known to find.
-func OfCommit() uint64 {
-	commit, err := exec.Command("git", "rev-parse", "HEAD").Output()
-	if err != nil || os.Getenv("HOLDFAST_TEST_PLANTED") != "" {
+// Variable names the environment variable that replaces the fixed seed. `make explore` sets it.
+const Variable = "HOLDFAST_TEST_SEED"
+
+// First returns the seed of a test's first case: the value of [Variable], or else 1. It panics unless that value is a positive number.
+func First() uint64 {
+	text := os.Getenv(Variable)
+	if text == "" {
 		return 1
 	}
-	return uint64(crc32.ChecksumIEEE(commit) % 1_000_000_000)
+	seed, err := strconv.ParseUint(text, 10, 63)
+	if err != nil || seed == 0 {
+		panic(fmt.Sprintf("%s must be a positive number, got %q", Variable, text))
+	}
+	return seed
 }

@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 // cell is the oracle's stored value: what the encoding says, in Go.

@@ -15,8 +15,8 @@ import (
 
 // goTest is a top-level test, fuzzer or example with output.
 type goTest struct {
-	dir, file, name     string
-	firstLine, lastLine int
+	dir, file, name string
+	line            int
 }
 
 // findTests parses the test files among files, which are relative to the working directory.
@@ -53,7 +53,7 @@ func parseTests(file string, source []byte) ([]goTest, error) {
 		}
 		start, end := positions.Position(function.Pos()), positions.Position(function.End())
 		if isTest(function.Name.Name, string(source[start.Offset:end.Offset])) {
-			tests = append(tests, goTest{dir: path.Dir(file), file: file, name: function.Name.Name, firstLine: start.Line, lastLine: end.Line})
+			tests = append(tests, goTest{dir: path.Dir(file), file: file, name: function.Name.Name, line: start.Line})
 		}
 	}
 	return tests, nil

@@ -3,7 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"hash/fnv"
 	"slices"
 	"strings"
 )
@@ -17,33 +16,19 @@ type entry struct {
 	subtest string
 	// covers has the Go tests that the entry runs.
 	covers []goTest
-	// seconds is how long the entry took when it was last recorded.
-	seconds float64
+	cost
 }
 
 // testName returns the name by which `go test` reports the entry.
 func (e entry) testName() string { return strings.TrimSuffix(e.test+"/"+e.subtest, "/") }
 
-// key identifies the entry in durations.txt and in the rotation.
+// key identifies the entry in durations.txt.
 func (e entry) key() string {
-	words := []string{e.group.name, e.dir, e.testName()}
-	if e.group.variant {
-		words = append(words, "("+e.group.tier.String()+")")
-	}
+	words := append([]string{e.group.name, e.dir, e.testName()}, e.group.settings...)
 	return strings.Join(slices.DeleteFunc(words, func(word string) bool { return word == "" }), " ")
 }
 
-// part returns the entry's part of the rotation, from 1. It depends on the name alone, so other tests may come and go.
-func (e entry) part() int {
-	if e.group.part != 0 {
-		return e.group.part
-	}
-	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(e.key())) // a hash never fails
-	return int(hash.Sum32()>>8%parts) + 1
-}
-
-// entriesOf distributes the tests over the groups. It fails if a test belongs to no tier, or a group has no test.
+// entriesOf distributes the tests over the groups. It fails if a test belongs to no group, or a group has no test.
 func entriesOf(groups []group, tests []goTest) ([]entry, error) {
 	var entries []entry
 	var problems []error
@@ -64,7 +49,7 @@ func entriesOf(groups []group, tests []goTest) ([]entry, error) {
 	}
 	for _, t := range tests {
 		if !taken[t] {
-			problems = append(problems, fmt.Errorf("%s:%d: %s belongs to no tier: add it to scripts/suite/groups.go", t.file, t.firstLine, t.name))
+			problems = append(problems, fmt.Errorf("%s:%d: %s belongs to no group: add it to scripts/suite/groups.go", t.file, t.line, t.name))
 		}
 	}
 	return entries, errors.Join(problems...)
@@ -95,19 +80,16 @@ func split(g *group, tests []goTest) []entry {
 	return entries
 }
 
-// narrow returns one entry for each of the entry's tests that keep accepts.
-func (e entry) narrow(keep func(goTest) bool) []entry {
-	var entries []entry
-	for _, t := range e.covers {
-		if keep(t) {
-			one := e
-			one.test = t.name
-			one.covers = []goTest{t}
-			one.seconds = max(e.seconds/float64(len(e.covers)), usualSeconds)
-			entries = append(entries, one)
+// narrow returns the entries with only those of their tests that keep accepts, and drops the entries that have none.
+func narrow(entries []entry, keep func(goTest) bool) []entry {
+	var narrowed []entry
+	for _, e := range entries {
+		e.covers = slices.DeleteFunc(slices.Clone(e.covers), func(t goTest) bool { return !keep(t) })
+		if len(e.covers) > 0 {
+			narrowed = append(narrowed, e)
 		}
 	}
-	return entries
+	return narrowed
 }
 
 func filter(entries []entry, keep func(entry) bool) []entry {

@@ -5,10 +5,11 @@ import (
 	"encoding/json"
 	"io"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 )
+
+const modulePrefix = "github.com/holdfast-io/holdfast/"
 
 // event is a line of `go test -json`.
 type event struct {
@@ -87,15 +88,4 @@ func (all outcomes) topLevel() []testID {
 	ids := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(id testID) bool { return id.name == "" || strings.Contains(id.name, "/") })
 	slices.SortFunc(ids, func(a, b testID) int { return strings.Compare(a.dir+" "+a.name, b.dir+" "+b.name) })
 	return ids
-}
-
-// seconds returns how long a test took. The time that Go reports leaves out parallel subtests.
-func (all outcomes) seconds(test testID) float64 {
-	ofSubtests := 0.0
-	for id := range all {
-		if id.dir == test.dir && path.Dir(id.name) == test.name {
-			ofSubtests += all.seconds(id)
-		}
-	}
-	return max(all[test].seconds, ofSubtests)
 }

@@ -9,37 +9,25 @@ import (
 	"time"
 )
 
-// tier says how often a test runs. Each command runs its own tier and all tiers before it.
+// tier says which command runs a group without naming it.
 type tier int
 
 const (
-	// quick is `make test`.
-	quick tier = iota
-	// everyCommit is added by `make verify`, which is what CI runs.
-	everyCommit
-	// rotation is added by `make test-all`. CI runs one part of it, and whatever a change is likely to affect.
-	rotation
-	// release is added by `make release-check`.
+	// regular is `make test-all`, and has every test.
+	regular tier = iota
+	// release is added by `make release-check`: the same tests with many more rounds, and the planted bugs.
 	release
-	// manual runs only when its group is named: programs in the form of tests that write files or measure.
+	// manual runs only when its group is named. Its tests write files, measure, or read files that are not part of the project.
 	manual
 )
 
-func (t tier) String() string {
-	return [...]string{"quick", "every commit", "rotation", "release", "manual"}[t]
-}
-
-// parts is the number of consecutive commits that run the whole rotation together.
-const parts = 32
+// fullTag is the build tag of tests that are slow, or need more than Go.
+const fullTag = "full"
 
 // group is a set of Go tests that run in the same way, or one command. Several groups may share a name.
 type group struct {
 	name string
 	tier tier
-	// part, from 1 to parts, keeps a group with a costly set-up in one part of the rotation. By default its tests are spread.
-	part int
-	// watches has paths whose change makes a group of the rotation run outside its part, whatever it costs.
-	watches []string
 	// needs names the set-ups that must be done first.
 	needs []string
 	// env has defaults; a variable that the caller has set wins.
@@ -53,16 +41,14 @@ type group struct {
 
 	// command is a line for bash. If the group has packages too, the command runs their tests.
 	command string
-	// inputs are all the paths that the command's result depends on. If they are given, a pass is remembered.
-	inputs []string
 
 	// packages are directories. One that ends with /... includes those below it.
-	packages, except []string
+	packages []string
 	// tests is a regular expression for the names of top-level tests. By default all of them match.
 	tests string
 	// subtests splits each test into entries, one for each of these subtests.
 	subtests []string
-	// whole runs a package at a time, without naming its tests. Go may then take the result from its cache.
+	// whole makes one entry of all tests of a package.
 	whole bool
 	// variant runs tests again in another way. Other groups take only the tests that no earlier group has.
 	variant bool
@@ -70,17 +56,21 @@ type group struct {
 	flags   []string
 	// goTest replaces the words `go test`.
 	goTest []string
+	// settings are the flags and variables that a line of a list has added.
+	settings []string
 }
+
+func (g *group) buildTags() []string { return append([]string{fullTag}, g.tags...) }
 
 func (g *group) has(t goTest) bool {
 	inside := func(pattern string) bool { return matchesDir(pattern, t.dir) }
-	if !slices.ContainsFunc(g.packages, inside) || slices.ContainsFunc(g.except, inside) {
+	if !slices.ContainsFunc(g.packages, inside) {
 		return false
 	}
 	if g.tests != "" && !regexp.MustCompile(g.tests).MatchString(t.name) {
 		return false
 	}
-	return t.isBuilt(g.tags)
+	return t.isBuilt(g.buildTags())
 }
 
 // matchesDir is like the patterns of the go command, whose /... stops at another module.

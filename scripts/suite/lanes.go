@@ -8,7 +8,7 @@ import (
 )
 
 // lookEvery is how often the schedule asks whether another job fits. It starts at most one further job in that time.
-const lookEvery = 4 * time.Second
+const lookEvery = 2 * time.Second
 
 // lanes decides how many jobs run at a time: one for each core, and more while processors are idle. Many scenarios mostly wait,
 // but those with constant traffic get slower and slower if they have too little of a core.
@@ -24,10 +24,10 @@ func newLanes(n int) *lanes {
 		return &lanes{least: n, most: n}
 	}
 	cores := min(runtime.NumCPU(), 8)
-	return &lanes{least: cores, most: cores + 2}
+	return &lanes{least: cores, most: 3 * cores}
 }
 
-// hasIdleCore reports whether most of a core has been idle since the last call. Only Linux says so.
+// hasIdleCore reports whether a good part of a core has been idle since the last call. Only Linux says so.
 func (l *lanes) hasIdleCore() bool {
 	text, err := os.ReadFile("/proc/stat")
 	if err != nil {
@@ -41,5 +41,5 @@ func (l *lanes) hasIdleCore() bool {
 	idleCores := float64(idle+disk-l.idle) / float64(total-l.total+1) * float64(runtime.NumCPU())
 	l.idle = idle + disk
 	l.total = total
-	return idleCores > 0.6
+	return idleCores > 0.4
 }

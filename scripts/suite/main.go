@@ -1,7 +1,7 @@
 // Command suite runs the project's tests and checks: it chooses them, does their set-up once, runs them side by side, and ends with one
 // summary. The Makefile calls it from the top of the repository. DESIGN.md has the reasons.
 //
-//	suite [flags] test|verify|test-all|release-check|changed|GROUP... [-- flags of go test]
+//	suite [flags] ci|explore|test-all|release-check|GROUP... [-- flags of go test]
 package main
 
 import (
@@ -14,6 +14,8 @@ import (
 	"os/signal"
 	"slices"
 	"syscall"
+
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 // errFailed ends the program without a further line, so that the summary stays the last one.
@@ -22,9 +24,8 @@ var errFailed = errors.New("tests have failed")
 type options struct {
 	list, record bool
 	resume       bool
-	lanes, part  int
-	base         string
-	lastRelease  string
+	lanes        int
+	seed         uint64
 	names        []string
 	testFlags    testFlags
 }
@@ -49,9 +50,7 @@ func parseOptions(args []string) (options, error) {
 	flags.BoolVar(&o.record, "record", false, "write the measured times to "+durationsFile)
 	flags.BoolVar(&o.resume, "resume", false, "leave out the jobs that have passed on the same files")
 	flags.IntVar(&o.lanes, "lanes", 0, "how many jobs run besides the linter and the models; by default one for each core, and more while cores are idle")
-	flags.IntVar(&o.part, "part", 0, fmt.Sprintf("run this part of the rotation, from 1 to %d; verify chooses one by the commit", parts))
-	flags.StringVar(&o.base, "base", "", "the commit since which changes count for verify")
-	flags.StringVar(&o.lastRelease, "last-release", "HEAD", "the commit of the last release")
+	flags.Uint64Var(&o.seed, "seed", 0, "the first seed of generated tests, instead of the fixed one")
 	var goFlags []string
 	if i := slices.Index(args, "--"); i >= 0 {
 		args, goFlags = args[:i], args[i+1:]
@@ -59,8 +58,8 @@ func parseOptions(args []string) (options, error) {
 	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	if o.part < 0 || o.part > parts || o.lanes < 0 {
-		return o, fmt.Errorf("-part must be from 1 to %d, and -lanes must not be negative", parts)
+	if o.lanes < 0 {
+		return o, fmt.Errorf("-lanes must not be negative, got %d", o.lanes)
 	}
 	o.names = flags.Args()
 	var err error
@@ -73,7 +72,7 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	files, err := projectFiles("--cached", "--others")
+	files, err := projectFiles()
 	if err != nil {
 		return err
 	}
@@ -81,10 +80,20 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	jobs, err := plan(all, o)
+	chosen, err := plan(all, o)
 	if err != nil {
 		return err
 	}
+	costs, err := readDurations()
+	if err != nil {
+		return err
+	}
+	assignDurations(chosen, costs)
+	if o.seed != 0 {
+		fmt.Printf("The seed is %d. Add each failure that it finds to %s, as the summary names it.\n", o.seed, seedsList)
+		chosen = withSettings(chosen, []string{fmt.Sprint(testseed.Variable, "=", o.seed)})
+	}
+	jobs := jobsOf(chosen)
 	if o.list {
 		printJobs(jobs)
 		return nil
@@ -100,11 +109,7 @@ func run(ctx context.Context, args []string) error {
 	schedule(ctx, tasks, newLanes(o.lanes), p)
 	r.close()
 	if o.record {
-		measured := map[string]float64{}
-		for _, result := range p.results {
-			maps.Copy(measured, result.seconds)
-		}
-		if err := writeDurations(all, measured); err != nil {
+		if err := record(all, costs, p.results); err != nil {
 			return err
 		}
 	}
@@ -119,26 +124,25 @@ func allEntries(files []string) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	entries, err := entriesOf(groups, tests)
+	return entriesOf(groups, tests)
+}
+
+// record updates the costs of the entries that have run, and forgets those of entries that no longer exist.
+func record(all []entry, costs map[string]cost, results []result) error {
+	listed, err := readLists(all, ciList, seedsList)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	durations, err := readDurations()
-	assignDurations(entries, durations)
-	return entries, err
+	for _, r := range results {
+		maps.Copy(costs, r.costs)
+	}
+	return writeDurations(slices.Concat(all, listed), costs)
 }
 
 func printJobs(jobs []*job) {
 	for _, j := range jobs {
 		for _, e := range j.entries {
-			when := e.group.tier.String()
-			switch {
-			case j.underLoad:
-				when = "under load"
-			case e.group.tier == rotation:
-				when = fmt.Sprint("part ", e.part())
-			}
-			fmt.Printf("%-12s %4.0f s  %s\n", when, e.seconds, e.key())
+			fmt.Printf("%4.0f s %4.0f s of a core  %s\n", e.seconds, e.cpu, e.key())
 		}
 	}
 }

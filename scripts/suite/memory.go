@@ -6,40 +6,36 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
-// memory remembers which jobs have passed with which inputs. All checkouts of a user share it.
-type memory struct {
-	dir string
-	// hashes has the hash of each file of the project, in the order of files.
-	files  []string
-	hashes [][sha256.Size]byte
-}
+// memory remembers which jobs have passed on one work tree, for -resume. All checkouts of a user share it.
+type memory struct{ dir string }
 
+// openMemory returns the memory for the present content of the files, and for the caller's settings of tests.
 func openMemory(files []string) (*memory, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return nil, err
 	}
-	m := &memory{dir: filepath.Join(cache, "holdfast", "passed"), files: files}
+	hash := sha256.New()
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
 			return nil, err
 		}
-		m.hashes = append(m.hashes, sha256.Sum256(content))
+		fmt.Fprintf(hash, "%q %x\n", file, sha256.Sum256(content))
 	}
+	for _, variable := range slices.Sorted(slices.Values(os.Environ())) {
+		if strings.HasPrefix(variable, "HOLDFAST_") {
+			fmt.Fprintf(hash, "%q\n", variable)
+		}
+	}
+	m := &memory{dir: filepath.Join(cache, "holdfast", "passed", fmt.Sprintf("%x", hash.Sum(nil)[:16]))}
 	return m, os.MkdirAll(m.dir, 0o755)
 }
 
-// stamp returns the file whose existence says that the command has passed with these inputs. The Makefile is always one of them.
-func (m *memory) stamp(command, inputs []string) string {
-	hash := sha256.New()
-	fmt.Fprintf(hash, "%q\n", command)
-	for i, file := range m.files {
-		if file == "Makefile" || slices.ContainsFunc(inputs, func(top string) bool { return isWithin(file, top) }) {
-			fmt.Fprintf(hash, "%q %x\n", file, m.hashes[i])
-		}
-	}
-	return filepath.Join(m.dir, fmt.Sprintf("%x", hash.Sum(nil)[:16]))
+// stamp returns the file whose existence says that the command has passed.
+func (m *memory) stamp(command []string) string {
+	return filepath.Join(m.dir, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", command))))
 }

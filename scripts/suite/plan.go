@@ -1,133 +1,68 @@
 package main
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 )
 
-// Budgets of verify, in recorded seconds.
-const (
-	affectedSeconds  = 60
-	underLoadSeconds = 20
-)
-
-// lastTiers has the commands, each with the last tier that it runs whole.
-var lastTiers = map[string]tier{"test": quick, "verify": everyCommit, "test-all": rotation, "release-check": release}
-
-// plan returns the jobs that the options ask for.
-func plan(all []entry, o options) ([]*job, error) {
-	names := slices.DeleteFunc(slices.Clone(o.names), func(name string) bool { return name == "changed" })
-	chosen, err := named(all, names)
-	if err != nil {
-		return nil, err
-	}
-	if o.part != 0 {
-		chosen = filter(chosen, func(e entry) bool { return e.group.tier != rotation || e.part() == o.part })
-	}
-	var repeated []entry
-	if slices.Contains(o.names, "verify") || slices.Contains(o.names, "changed") {
-		var more []entry
-		more, repeated, err = sampleOfCommit(all, o)
+// plan returns the entries that the options ask for. They depend on the files of the work tree alone.
+func plan(all []entry, o options) ([]entry, error) {
+	var chosen []entry
+	seen := map[string]bool{}
+	for _, name := range o.names {
+		entries, err := named(all, name)
 		if err != nil {
 			return nil, err
 		}
-		chosen = append(chosen, more...)
+		for _, e := range entries {
+			if !seen[e.key()] {
+				chosen = append(chosen, e)
+			}
+			seen[e.key()] = true
+		}
 	}
-	chosen = o.testFlags.apply(withoutShortRuns(chosen))
-	if len(chosen)+len(repeated) == 0 {
+	chosen = o.testFlags.apply(chosen)
+	if len(chosen) == 0 {
 		return nil, errors.New("no test matches")
 	}
-	return slices.Concat(jobsOf(chosen, false), jobsOf(repeated, true)), nil
+	return chosen, nil
 }
 
-// named returns the entries of commands, of groups, and of the tier "rotation".
-func named(all []entry, names []string) ([]entry, error) {
-	has := func(name string, e entry) bool {
-		if last, ok := lastTiers[name]; ok {
-			return e.group.tier <= last
-		}
-		return e.group.name == name || (name == "rotation" && e.group.tier == rotation)
+// named returns the entries of a command, or of a line such as the lists have.
+func named(all []entry, name string) ([]entry, error) {
+	switch name {
+	case "ci":
+		entries, err := readLists(all, ciList, seedsList)
+		return withoutPlainTests(entries), err
+	case "explore":
+		return readLists(all, exploreList)
+	case "test-all":
+		return upTo(all, regular)
+	case "release-check":
+		return upTo(all, release)
 	}
-	for _, name := range names {
-		if !slices.ContainsFunc(all, func(e entry) bool { return has(name, e) }) {
-			return nil, fmt.Errorf("%q is neither test, verify, test-all, release-check, rotation, changed, nor a group of scripts/suite/groups.go", name)
-		}
-	}
-	return filter(all, func(e entry) bool {
-		return slices.ContainsFunc(names, func(name string) bool { return has(name, e) })
-	}), nil
-}
-
-// withoutShortRuns drops a variant, such as a run with -short, if its original from a later tier runs too.
-func withoutShortRuns(entries []entry) []entry {
-	return filter(entries, func(e entry) bool {
-		isFullRun := func(other entry) bool {
-			return other.group.name == e.group.name && other.dir == e.dir && other.test == e.test && !other.group.variant && other.group.tier > e.group.tier
-		}
-		return !e.group.variant || !slices.ContainsFunc(entries, isFullRun)
-	})
-}
-
-// sampleOfCommit returns what verify or changed takes from the rotation, and the tests that they repeat under load.
-func sampleOfCommit(all []entry, o options) (chosen, repeated []entry, err error) {
-	number, err := commitNumber()
+	entries, err := entriesOfLine(all, name)
 	if err != nil {
-		return nil, nil, err
+		return nil, fmt.Errorf("expected ci, explore, test-all, release-check, or a part of scripts/suite/groups.go: %w", err)
 	}
-	base := o.base
-	if base == "" {
-		base, err = defaultBase(o.lastRelease)
-		if err != nil {
-			return nil, nil, err
-		}
-	}
-	changed, err := changesSince(base)
-	if err != nil {
-		return nil, nil, err
-	}
-	graph, err := readImports()
-	if err != nil {
-		return nil, nil, err
-	}
-	part := cmp.Or(o.part, partOfCommit(number))
-	if slices.Contains(o.names, "verify") {
-		fmt.Printf("Part %d of %d. To repeat the choice: make verify SUITE_FLAGS='-part %d -base %.8s'\n", part, parts, part, base)
-		chosen = sample(all, changed, graph, part)
-	} else {
-		chosen = mostAffected(filter(all, func(e entry) bool { return e.group.tier == rotation }), changed, graph, part, affectedSeconds)
-	}
-	repeated, left := changedTests(all, changed)
-	fmt.Printf("Since %.8s, %d tests are new or have changed. %d of them are repeated under load.\n", base, len(repeated)+left, len(repeated))
-	return chosen, repeated, nil
+	return entries, nil
 }
 
-func partOfCommit(number int) int { return number%parts + 1 }
-
-// sample returns one part of the rotation and the groups that watch a changed path. From the rest it adds what the changes are most
-// likely to break.
-func sample(all []entry, changed changes, graph imports, part int) []entry {
-	isDue := func(e entry) bool { return e.part() == part || slices.ContainsFunc(e.group.watches, changed.reach) }
-	due := filter(all, func(e entry) bool { return e.group.tier == rotation && isDue(e) })
-	others := filter(all, func(e entry) bool { return e.group.tier == rotation && !isDue(e) })
-	return append(due, mostAffected(others, changed, graph, part, affectedSeconds)...)
+func upTo(all []entry, last tier) ([]entry, error) {
+	seeds, err := readLists(all, seedsList)
+	return slices.Concat(filter(all, func(e entry) bool { return e.group.tier <= last }), seeds), err
 }
 
-// changedTests returns the new and changed tests that fit the budget, and the number of the others.
-// Scenarios come first, since a busy machine disturbs them most.
-func changedTests(all []entry, changed changes) (chosen []entry, left int) {
-	var scenarios, units []entry
-	for _, e := range all {
-		switch {
-		case e.group.tier > rotation || e.group.variant || e.group.command != "":
-		case e.group.whole:
-			units = append(units, e.narrow(changed.touch)...)
-		default:
-			scenarios = append(scenarios, e.narrow(changed.touch)...)
+// withoutPlainTests drops the tests that `make test` runs in the same way.
+func withoutPlainTests(entries []entry) []entry {
+	var kept []entry
+	for _, e := range entries {
+		if g := e.group; g.command != "" || g.variant || g.goTest != nil || g.settings != nil {
+			kept = append(kept, e)
+		} else {
+			kept = append(kept, narrow([]entry{e}, func(t goTest) bool { return !t.isBuilt(nil) })...)
 		}
 	}
-	candidates := append(scenarios, units...)
-	chosen = within(candidates, underLoadSeconds)
-	return chosen, len(candidates) - len(chosen)
+	return kept
 }

@@ -94,6 +94,11 @@ func (p *progress) summarize() bool {
 	fmt.Fprintf(table, "all, side by side\t\t\t\t%s\t%s\n\n", clock(time.Since(p.start)), clock(all.cpu))
 	table.Flush()
 	for _, r := range p.results {
+		for _, name := range r.skipped {
+			fmt.Fprintf(p.out, "SKIP %s (%s)\n", name, r.log)
+		}
+	}
+	for _, r := range p.results {
 		for _, f := range r.failures {
 			// Often only the end of a run's output is kept.
 			fmt.Fprintf(p.out, "FAIL %s (%s)\n%s", f.name, r.log, excerpt(f.output, 12, 4))

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"slices"
 	"strings"
 	"time"
 )
@@ -12,12 +11,12 @@ type result struct {
 	passed         int
 	skipped        []string
 	failures       []failure
-	// remembered is set if the job did not run, because it has passed with the same inputs before.
+	// remembered is set if the job did not run, because it has passed on the same files before.
 	remembered bool
 	wall, cpu  time.Duration
-	// seconds has the time of each entry that has passed, by its key.
-	seconds map[string]float64
-	log     string
+	// costs has the cost of each entry that has passed, by its key.
+	costs map[string]cost
+	log   string
 }
 
 type failure struct {
@@ -29,33 +28,34 @@ type failure struct {
 func (r *result) judge(j *job, reported outcomes) {
 	for _, id := range reported.topLevel() {
 		o := reported[id]
-		name := "./" + id.dir + " " + id.name
+		name := j.line(id.name)
 		switch {
 		case o.action == "pass":
 			r.passed++
 		case o.action != "skip":
 			r.failures = append(r.failures, failure{name, o.output})
-		case !j.runs(id): // it is in a whole package, and belongs to another group
-		case !slices.Contains(j.group.flags, "-short") && slices.ContainsFunc(o.output, namesATarget):
-			r.failures = append(r.failures, failure{name + " skips itself in its own tier", o.output})
 		default:
 			r.skipped = append(r.skipped, name)
 		}
 	}
-	r.seconds = map[string]float64{}
+	if len(r.failures) > 0 {
+		return
+	}
+	r.costs = map[string]cost{}
 	for _, e := range j.entries {
-		o := reported[testID{e.dir, e.testName()}]
-		if o != nil && o.action == "pass" && !j.underLoad {
-			r.seconds[e.key()] = reported.seconds(testID{e.dir, e.testName()})
+		if o := reported[testID{e.dir, e.testName()}]; o != nil {
+			r.costs[e.key()] = cost{seconds: o.seconds}
+		} else if r.passed > 0 {
+			r.failures = append(r.failures, failure{name: j.line(e.testName()) + " does not exist"})
 		}
 	}
 }
 
-// namesATarget reports whether the reason for a skip refers to a target of the Makefile. The test then lacks a setting or a server.
-func namesATarget(line string) bool { return strings.Contains(line, "make ") }
-
-func (j *job) runs(id testID) bool {
-	return slices.ContainsFunc(j.entries, func(e entry) bool {
-		return slices.ContainsFunc(e.covers, func(t goTest) bool { return t.dir == id.dir && t.name == id.name })
-	})
+// line returns the line of a list that repeats one test of the job.
+func (j *job) line(test string) string {
+	where := "./" + j.entries[0].dir
+	if j.group.variant {
+		where = j.group.name
+	}
+	return strings.Join(append([]string{where, test}, j.group.settings...), " ")
 }

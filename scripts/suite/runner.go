@@ -17,9 +17,8 @@ import (
 // runner starts the processes of jobs and set-ups, and keeps their logs.
 type runner struct {
 	flags testFlags
-	// memory is nil if earlier passes do not count. With resume, every job that has passed on the same tree counts.
+	// memory is nil unless the run resumes an earlier one.
 	memory *memory
-	resume bool
 	logs   string
 	// scratch is a directory for test binaries and the data of servers.
 	scratch string
@@ -34,7 +33,7 @@ type runner struct {
 }
 
 func newRunner(o options, files []string) (*runner, error) {
-	r := &runner{flags: o.testFlags, resume: o.resume, logs: "build/suite", addresses: map[string]string{}}
+	r := &runner{flags: o.testFlags, logs: "build/suite", addresses: map[string]string{}}
 	if err := os.MkdirAll(r.logs, 0o755); err != nil {
 		return nil, err
 	}
@@ -43,7 +42,7 @@ func newRunner(o options, files []string) (*runner, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !slices.Contains(o.testFlags.others, "-count=1") {
+	if o.resume {
 		r.memory, err = openMemory(files)
 		if err != nil {
 			return nil, err
@@ -53,14 +52,14 @@ func newRunner(o options, files []string) (*runner, error) {
 	return r, err
 }
 
-// hasPassed reports whether the job has passed with the same inputs before.
+// hasPassed reports whether the job has passed on the same files before.
 func (r *runner) hasPassed(j *job) bool {
 	_, err := os.Stat(r.stamp(j))
 	return err == nil
 }
 
 func (r *runner) runJob(ctx context.Context, j *job) result {
-	res := result{title: j.String(), heading: j.heading()}
+	res := result{title: j.String(), heading: j.group.name}
 	if r.hasPassed(j) {
 		res.remembered = true
 		res.passed = len(j.entries)
@@ -68,21 +67,19 @@ func (r *runner) runJob(ctx context.Context, j *job) result {
 	}
 	args := j.args(r.flags)
 	stamp := r.stamp(j)
-	if j.underLoad {
-		stop := keepACoreBusy()
-		defer stop()
-	}
 	if j.group.command != "" {
 		// Checks need no timely turn on a core, and tests with clusters do.
 		r.execute(ctx, &res, process{args: append([]string{"nice"}, args...), env: r.env(j.group), limit: j.limit()}, nil)
 		if len(res.failures) == 0 {
 			res.passed = 1
-			res.seconds = map[string]float64{j.entries[0].key(): res.wall.Seconds()}
 		}
 	} else {
 		// Go's own limit comes first, because it prints the goroutines. It does not include compiling.
 		p := process{args: append(args, j.keepBinary(r.scratch)...), env: r.env(j.group), limit: j.limit() + defaultLimit}
 		r.execute(ctx, &res, p, func(events io.Reader, log io.Writer) { res.judge(j, readEvents(events, log)) })
+	}
+	if len(j.entries) == 1 && len(res.failures) == 0 {
+		res.costs = map[string]cost{j.entries[0].key(): {res.wall.Seconds(), res.cpu.Seconds()}}
 	}
 	if stamp != "" && len(res.failures) == 0 {
 		_ = os.WriteFile(stamp, nil, 0o644) // without it, the job only runs again
@@ -92,20 +89,16 @@ func (r *runner) runJob(ctx context.Context, j *job) result {
 
 // stamp returns the file that records a pass of the job, or nothing if passes of the job are not remembered.
 func (r *runner) stamp(j *job) string {
-	inputs := j.group.inputs
-	if inputs == nil && r.resume {
-		inputs = []string{"."}
-	}
-	if r.memory == nil || inputs == nil {
+	if r.memory == nil {
 		return ""
 	}
-	return r.memory.stamp(slices.Concat(j.group.env, j.args(r.flags)), inputs)
+	return r.memory.stamp(slices.Concat(j.group.env, j.args(r.flags)))
 }
 
 func (r *runner) env(g *group) []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	env := append([]string{"HOLDFAST_TEST_INVARIANTS=1"}, g.env...)
+	env := append([]string{"HOLDFAST_TEST_INVARIANTS=1", "HOLDFAST_TEST_BUILT=" + r.scratch}, g.env...)
 	for _, name := range g.needs {
 		env = append(env, setUps[name].env...)
 		if address := r.addresses[name]; address != "" {
@@ -131,7 +124,7 @@ func (r *runner) runSetUp(ctx context.Context, name string) result {
 	}
 	r.mu.Unlock()
 	var printed bytes.Buffer
-	env := []string{"SCRATCH=" + r.scratch, "GO_PACKAGES=" + strings.Join(r.packages, " ")}
+	env := []string{"SCRATCH=" + r.scratch, "GO_TAGS=" + fullTag, "GO_PACKAGES=" + strings.Join(r.packages, " ")}
 	p := process{args: []string{"bash", "-euo", "pipefail", "-c", s.command}, env: env, limit: 45 * time.Minute}
 	r.execute(ctx, &res, p, func(stdout io.Reader, log io.Writer) {
 		_, _ = io.Copy(io.MultiWriter(&printed, log), stdout) // a server without an address fails its tests
@@ -187,13 +180,4 @@ func (r *runner) execute(ctx context.Context, res *result, p process, read func(
 		text, _ := os.ReadFile(res.log) // the failure stands without it
 		res.failures = append(res.failures, failure{res.title + ": " + err.Error(), slices.Collect(strings.Lines(string(text)))})
 	}
-}
-
-func keepACoreBusy() (stop func()) {
-	var stopped atomic.Bool
-	go func() {
-		for !stopped.Load() { //nolint:staticcheck // spinning is the purpose
-		}
-	}()
-	return func() { stopped.Store(true) }
 }

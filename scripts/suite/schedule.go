@@ -46,9 +46,6 @@ func tasksOf(jobs []*job, r *runner) []*task {
 		}
 		run := func(ctx context.Context) result { return r.runJob(ctx, j) }
 		t := &task{title: j.String(), needs: needs, lock: j.group.lock, background: j.group.background, seconds: j.seconds(), run: run}
-		if j.underLoad && t.lock == "" {
-			t.lock = "the busy core"
-		}
 		testing = append(testing, t)
 	}
 	return append(preparing, testing...)

@@ -1,5 +1,7 @@
 package main
 
+import "strings"
+
 // setUp is something that jobs need first: a build, an installation, or a server that all jobs share.
 type setUp struct {
 	// command is a line for bash. $SCRATCH is a directory that is removed after the run, and $GO_PACKAGES has the packages that the
@@ -11,32 +13,39 @@ type setUp struct {
 	// address is the variable that gets what the command prints. If the caller has set it, the command does not run.
 	address string
 	stop    string
-	// sources are the directories whose code runs in the jobs that need the set-up, besides what their tests import.
-	sources []string
 }
 
 var setUps = map[string]setUp{
 	"compile": {command: "make compile"},
 	"programs": {
 		command: "make build-programs", needs: []string{"compile"},
-		env: []string{"HOLDFAST_TEST_BIN=$PWD/bin"}, sources: []string{"cmd/holdfast", "cmd/holdfastd"},
+		env: []string{"HOLDFAST_TEST_BIN=$PWD/bin"},
 	},
-	"interpreter": {command: "make compile GO_PACKAGES=./integration/generated/interpreters/go", needs: []string{"compile"}},
-	"python":      {command: "make venv-python", sources: []string{"clients/python"}},
-	"java":        {command: "make -C clients/java build", sources: []string{"clients/java"}},
-	"typescript":  {command: "make -C clients/typescript build", sources: []string{"clients/typescript"}},
-	"recipes":     {command: "make -C examples", needs: []string{"python", "java", "typescript"}, sources: []string{"examples"}},
-	"formats":     {command: "make venv-formats"},
-	"migrations":  {command: "make venv-migrations", sources: []string{"examples/migrations"}},
-	"postgres":    {command: "make postgres"},
-	"buf":         {command: "make build/tools/buf"},
-	"linter":      {command: "make build/tools/golangci-lint"},
-	"browser":     {command: "integration/e2e/console/install.sh"},
-	"debezium":    {command: "integration/debezium/debezium.sh"},
-	"apicurio":    {command: "integration/apicurio/apicurio.sh", env: []string{"HOLDFAST_TEST_APICURIO=1"}},
+	"race":            {command: "make compile CGO_ENABLED=1 GO_PACKAGES='-race ./" + strings.Join(concurrentPackages, " ./") + "'"},
+	"crash points":    {command: "make compile GO_TAGS=crashpoints GO_PACKAGES='./cmd/holdfastd ./integration/chaos/operator'", needs: []string{"compile"}},
+	"interpreter":     {command: "make compile GO_PACKAGES=./integration/generated/interpreters/go", needs: []string{"compile"}},
+	"python":          {command: "make venv-python"},
+	"java":            {command: "make -C clients/java build"},
+	"typescript":      {command: "make -C clients/typescript build"},
+	"recipes":         {command: "make -C examples", needs: []string{"python", "java", "typescript"}},
+	"formats":         {command: "make venv-formats"},
+	"migrations":      {command: "make venv-migrations"},
+	"postgres":        {command: "make postgres"},
+	"newest postgres": {command: "scripts/postgres-newest.sh true"},
+	"extensions":      {command: "scripts/postgres-newest.sh --extensions true", needs: []string{"newest postgres"}},
+	"buf":             {command: "make build/tools/buf"},
+	"linter":          {command: "make build/tools/golangci-lint"},
+	"browser":         {command: "integration/e2e/console/install.sh"},
+	"debezium":        {command: "integration/debezium/debezium.sh"},
+	"apicurio":        {command: "integration/apicurio/apicurio.sh"},
 
+	"next source":   {command: `rm -rf build/next-source && scripts/overlay.sh "$PWD/build/next-source" next-release`},
 	"next release":  {command: "make build-next", needs: []string{"compile"}},
 	"first release": {command: "make build-released", needs: []string{"compile"}},
+	"release 0.4.0": {
+		command: "make build/release-6708fdef/bin/compat-program", needs: []string{"compile"},
+		env: []string{"HOLDFAST_TEST_RELEASE_040=$PWD/build/release-6708fdef"},
+	},
 	"last release": {
 		command: "make build-last-release", needs: []string{"compile"},
 		env: []string{"HOLDFAST_TEST_RELEASE=$PWD/build/last-release"},

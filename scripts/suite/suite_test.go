@@ -16,17 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// project returns the entries of the real table.
-func project(t *testing.T) []entry {
-	t.Helper()
-	t.Chdir("../..")
-	files, err := projectFiles("--cached", "--others")
-	require.NoError(t, err)
-	all, err := allEntries(files)
-	require.NoError(t, err)
-	return all
-}
-
 func keys(entries []entry) []string {
 	var all []string
 	for _, e := range entries {
@@ -45,94 +34,7 @@ func TestGroups_NeedOnlyKnownSetUps(t *testing.T) {
 	}
 }
 
-func TestGroups_HaveEveryClientOfTheConformanceKit(t *testing.T) {
-	all := project(t)
-	text, err := os.ReadFile("clients/conformance/languages.json")
-	require.NoError(t, err)
-	var languages []struct{ Name, Mode string }
-	require.NoError(t, json.Unmarshal(text, &languages))
-	levels := map[string][]string{
-		"full":     {"protocol TestProtocol", "semantics TestSemantics"},
-		"simple":   {"simple TestSimple", "semantics TestSemantics"},
-		"on-nodes": {"semantics TestSemantics"},
-	}
-	for _, l := range languages {
-		// CI tests a client at least whenever it changes. For its second mode, the rotation is enough.
-		run := keys(filter(all, func(e entry) bool {
-			return e.group.tier <= everyCommit || slices.Contains(e.group.watches, "clients/"+l.Name) || l.Mode == "on-nodes"
-		}))
-		for _, level := range levels[l.Mode] {
-			key := "conformance clients/conformance/" + level + "/" + l.Name
-			if !slices.Contains(run, key) && !slices.Contains(run, key+" (rotation)") {
-				t.Errorf("CI does not run %q often enough", key)
-			}
-		}
-	}
-}
-
-func TestSample_ConsecutiveCommitsRunTheWholeRotation(t *testing.T) {
-	all := project(t)
-	for first := 1000; first < 1000+parts; first++ {
-		ran := map[string]bool{}
-		for commit := first; commit < first+parts; commit++ {
-			for _, e := range sample(all, nil, nil, partOfCommit(commit)) {
-				ran[e.key()] = true
-			}
-		}
-		for _, e := range all {
-			if e.group.tier == rotation && !ran[e.key()] {
-				t.Fatalf("%d commits from number %d on never run %s", parts, first, e.key())
-			}
-		}
-	}
-}
-
-func TestSample_HasTheGroupsThatWatchAChange(t *testing.T) {
-	watchers := filter(project(t), func(e entry) bool { return e.group.watches != nil })
-	for file, want := range map[string][]string{
-		"docs/internals/model/time_model.py":  {"model"},
-		"packaging/go.mod":                    {"lint-packages"},
-		"packaging/new/a.go":                  {"lint-packages"},
-		"packaging/charts/a.yaml":             nil,
-		librdkafka + "/go.mod":                {"lint-librdkafka"},
-		".golangci.yml":                       {"lint-packages", "lint-librdkafka"},
-		"clients/python/pyproject.toml":       {"conformance"},
-		"stateserver/runner/runner.go":        {"conformance"},
-		"stateserver/connector/postgres/a.go": {"unit"},
-		"internal/rows/a.go":                  {"unit"},
-		"clients/conformance/DESIGN.md":       nil,
-		"raftstore/logcache.go":               nil,
-	} {
-		const noPart = 0
-		var got []string
-		for _, e := range sample(watchers, changes{file: nil}, nil, noPart) {
-			got = append(got, e.group.name)
-		}
-		got = slices.Compact(got)
-		if !slices.Equal(got, want) {
-			t.Errorf("a change in %s runs %v, want %v", file, got, want)
-		}
-	}
-}
-
-func TestPlan_DropsAVariantOnlyForAnOriginalOfALaterTier(t *testing.T) {
-	all, err := named(project(t), list("test-all"))
-	require.NoError(t, err)
-	run := keys(withoutShortRuns(all))
-	for key, want := range map[string]bool{
-		"unit raftstore":                                          true,
-		"unit raftstore (quick)":                                  false,
-		"pages integration/e2e TestPages_SQLWorks":                true,
-		"pages integration/e2e TestPages_SQLWorks (every commit)": false,
-		"e2e integration/e2e TestProcess_Kills (rotation)":        true,
-	} {
-		if got := slices.Contains(run, key); got != want {
-			t.Errorf("%s runs: %v, want %v", key, got, want)
-		}
-	}
-}
-
-func TestEntries_ATestWithoutATierIsAnError(t *testing.T) {
+func TestEntries_ATestWithoutAGroupIsAnError(t *testing.T) {
 	t.Chdir(t.TempDir())
 	sources := map[string]string{
 		"a/a_test.go":      "package a\nfunc TestOne(t *T) {}\nfunc TestTwo(t *T) {}\nfunc TestMain(m *M) {}\nfunc Testify() {}\n",
@@ -154,47 +56,12 @@ func TestEntries_ATestWithoutATierIsAnError(t *testing.T) {
 		{name: "again", packages: list("b"), variant: true},
 		{name: "stale", packages: list("a"), tests: "Renamed"},
 	}, tests)
-	if want := list("first a TestTwo", "rest a TestOne", "again b FuzzOther (quick)"); !slices.Equal(keys(entries), want) {
+	if want := list("first a TestTwo", "rest a TestOne", "again b FuzzOther"); !slices.Equal(keys(entries), want) {
 		t.Errorf("the entries are %q, want %q", keys(entries), want)
 	}
-	for _, want := range list("TestTagged belongs to no tier", "FuzzOther belongs to no tier", "the group stale finds no test") {
+	for _, want := range list("TestTagged belongs to no group", "FuzzOther belongs to no group", "the group stale finds no test") {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("the error lacks %q: %v", want, err)
-		}
-	}
-}
-
-func TestCloseness(t *testing.T) {
-	e2e := &group{name: "e2e", needs: list("programs", "typescript")}
-	scenario := func(name string) entry {
-		return entry{group: e2e, dir: "integration/e2e", test: name, covers: []goTest{{file: "integration/e2e/x_test.go", name: name}}}
-	}
-	graph := imports{"cmd/holdfastd": {"stateserver/backend/rocksdb", "stateserver/exchange"}, "integration/e2e": {"integration/harness"}}
-	for _, c := range []struct {
-		file, test string
-		want       closeness
-	}{
-		{"integration/e2e/x_test.go", "TestAny", edited},
-		{"stateserver/backend/rocksdb/a.go", "TestHog_RocksDB", onTopic},
-		{"stateserver/backend/rocksdb/a.go", "TestHog_Memory", dependent},
-		{"stateserver/backend/rocksdb/a_test.go", "TestHog_RocksDB", unaffected},
-		{"stateserver/backend/rocksdb/DESIGN.md", "TestHog_RocksDB", unaffected},
-		{"integration/harness/a.go", "TestAny", dependent},
-		{"clients/typescript/lib/a.ts", "TestConnectors_TypeScript", onTopic},
-		{"clients/typescript/test/a.ts", "TestAny", dependent},
-		{"clients/java/A.java", "TestJava", unaffected},
-	} {
-		if got := closenessOf(scenario(c.test), changes{c.file: {{1, 1}}}, graph); got != c.want {
-			t.Errorf("a change of %s has closeness %d to %s, want %d", c.file, got, c.test, c.want)
-		}
-	}
-}
-
-func TestChanges_TouchOnlyTheTestsWhoseLinesHaveChanged(t *testing.T) {
-	changed := parseDiff("diff --git a_test.go a_test.go\n--- a_test.go\n+++ a_test.go\n@@ -5 +5 @@ func\n-x\n+y\n@@ -30,2 +29,0 @@\n-a\n-b\n")
-	for first, want := range map[int]bool{1: true, 6: false, 25: true, 30: false} {
-		if got := changed.touch(goTest{file: "a_test.go", firstLine: first, lastLine: first + 8}); got != want {
-			t.Errorf("the test from line %d on is touched: %v, want %v", first, got, want)
 		}
 	}
 }
@@ -212,13 +79,12 @@ func TestJudge_FindsEachKindOfFailure(t *testing.T) {
 	report("TestPasses", "run", "pass")
 	report("TestFailsOnce", "run", "output:wrong\n", "fail", "run", "pass")
 	report("TestHangs", "run")
-	report("TestNeedsRoot", "run", "output:needs root\n", "skip")
-	report("TestInTheWrongTier", "run", "output:run `make chaos`\n", "skip")
+	report("TestSkips", "run", "output:only for other versions\n", "skip")
 	g := &group{name: "g"}
 	var r result
 	r.judge(&job{group: g, entries: []entry{{group: g, dir: "a", covers: covers}}}, readEvents(strings.NewReader(events.String()), io.Discard))
 	got := fmt.Sprint(r.passed, r.skipped, r.failures)
-	want := "1 [./a TestNeedsRoot] [{./a TestFailsOnce [wrong\n]} {./a TestHangs []} {./a TestInTheWrongTier skips itself in its own tier [run `make chaos`\n]}]"
+	want := "1 [./a TestSkips] [{./a TestFailsOnce [wrong\n]} {./a TestHangs []}]"
 	if got != want {
 		t.Errorf("the result is %q, want %q", got, want)
 	}
@@ -276,25 +142,6 @@ func TestSummary_SaysWhyATestHasFailed(t *testing.T) {
 	}
 }
 
-func TestMemory_ForgetsAPassWhenAnInputChanges(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	stampAfter := func(file, text string) string {
-		require.NoError(t, os.WriteFile(file, []byte(text), 0o644))
-		m, err := openMemory(list("input", "other"))
-		require.NoError(t, err)
-		return m.stamp(list("check"), list("input"))
-	}
-	require.NoError(t, os.WriteFile("other", nil, 0o644))
-	first := stampAfter("input", "1")
-	if stampAfter("other", "2") != first {
-		t.Error("a file that is no input has changed the stamp")
-	}
-	if stampAfter("input", "2") == first {
-		t.Error("a changed input has kept the stamp")
-	}
-}
-
 func TestRunner_AFailedCommandFailsWithItsOutput(t *testing.T) {
 	r := &runner{logs: t.TempDir()}
 	g := &group{name: "g", command: "echo the cause; false; echo not reached"}
@@ -304,9 +151,71 @@ func TestRunner_AFailedCommandFailsWithItsOutput(t *testing.T) {
 	}
 }
 
-func TestSeconds_IncludeParallelSubtests(t *testing.T) {
-	all := outcomes{{"a", "TestA"}: {}, {"a", "TestA/x"}: {seconds: 3}, {"a", "TestA/x/y"}: {seconds: 2}, {"a", "TestA/z"}: {seconds: 4}}
-	if got := all.seconds(testID{"a", "TestA"}); got != 7 {
-		t.Errorf("the test took %v s, want 7", got)
+func TestMemory_ForgetsAPassWhenAFileOrASettingChanges(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	stamp := func(text, kills string) string {
+		t.Setenv("HOLDFAST_TEST_KILLS", kills)
+		require.NoError(t, os.WriteFile("input", []byte(text), 0o644))
+		m, err := openMemory(list("input"))
+		require.NoError(t, err)
+		return m.stamp(list("check"))
+	}
+	first := stamp("a", "1")
+	if stamp("a", "1") != first {
+		t.Error("the same run has another stamp")
+	}
+	if stamp("b", "1") == first || stamp("a", "2") == first {
+		t.Error("another file or setting has kept the stamp")
+	}
+}
+
+func TestLists_Lines(t *testing.T) {
+	all := slices.Concat(
+		split(&group{name: "unit", whole: true}, []goTest{{dir: "a", name: "TestOne"}, {dir: "a", name: "TestTwo"}}),
+		split(&group{name: "race", whole: true, variant: true}, []goTest{{dir: "a", name: "TestOne"}}),
+		split(&group{name: "kit", subtests: list("go", "java")}, []goTest{{dir: "a/b", name: "TestKit"}}),
+	)
+	for line, want := range map[string]string{
+		"# a comment":            "",
+		"./a":                    "unit a",
+		"race # again":           "race a",
+		"./a/... Test[OK]*":      "unit a TestOne, kit a/b TestKit/go, kit a/b TestKit/java",
+		"./a/b TestKit/go":       "kit a/b TestKit/go",
+		"./a TestTwo/x -n=1 A=2": "unit a TestTwo/x -n=1 A=2",
+		"./a TestOne TestGone":   "./a has no test TestGone",
+		"./a/b TestKit/cobol":    "./a/b has no test TestKit/cobol",
+		"./c":                    "./c is neither a package with tests nor a group",
+	} {
+		entries, err := entriesOfLine(all, line)
+		got := strings.Join(keys(entries), ", ")
+		if err != nil {
+			got = err.Error()
+		}
+		if got != want {
+			t.Errorf("%q gives %q, want %q", line, got, want)
+		}
+	}
+}
+
+func TestLists_SettingsReachOnlyTheirOwnLine(t *testing.T) {
+	g := &group{name: "g", flags: list("-n=9")}
+	entries, err := entriesOfLine(split(g, []goTest{{dir: "a", name: "TestOne"}}), "./a TestOne/x/y -n=1 A=2")
+	require.NoError(t, err)
+	j := jobsOf(entries)[0]
+	if args := strings.Join(j.args(testFlags{}), " "); !strings.HasSuffix(args, "-run=^(TestOne)$/^x$/^y$ -n=9 -n=1") {
+		t.Errorf("the command is %s", args)
+	}
+	if !slices.Equal(j.group.env, list("A=2")) || len(g.env) != 0 || len(g.flags) != 1 {
+		t.Errorf("the line has the group %+v, and the table %+v", j.group, g)
+	}
+}
+
+func TestJudge_AListedSubtestMustExist(t *testing.T) {
+	g := &group{name: "g"}
+	var r result
+	r.judge(&job{group: g, entries: []entry{{group: g, dir: "a", test: "TestA", subtest: "gone"}}}, outcomes{{"a", "TestA"}: {action: "pass"}})
+	if got, want := fmt.Sprint(r.failures), "[{./a TestA/gone does not exist []}]"; got != want {
+		t.Errorf("the failures are %s, want %s", got, want)
 	}
 }

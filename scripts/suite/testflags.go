@@ -55,7 +55,7 @@ func (f testFlags) apply(entries []entry) []entry {
 		if pattern != "" && slices.ContainsFunc(chosen, func(other entry) bool { return other.group == e.group && other.subtest != "" && other.test == e.test }) {
 			continue // the caller's pattern takes the place of the entry's subtest, so one job runs them all
 		}
-		chosen = append(chosen, e.narrow(func(t goTest) bool { return f.tests.MatchString(t.name) })...)
+		chosen = append(chosen, narrow([]entry{e}, func(t goTest) bool { return f.tests.MatchString(t.name) })...)
 	}
 	return chosen
 }

@@ -16,6 +16,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -24,12 +25,13 @@ type network struct {
 	mu      sync.Mutex
 	nodes   map[string]*Exchange
 	streams map[*pipe]bool
+	random  *rand.Rand
 	slow    bool // each message takes a while
 }
 
 // newNetwork makes an exchange for each name. They end with ctx.
 func newNetwork(ctx context.Context, names ...string) *network {
-	n := &network{nodes: map[string]*Exchange{}, streams: map[*pipe]bool{}}
+	n := &network{nodes: map[string]*Exchange{}, streams: map[*pipe]bool{}, random: rand.New(rand.NewPCG(testseed.First(), 0))}
 	for _, name := range names {
 		n.nodes[name] = New(Config{
 			Context: ctx, NodeID: name, Logger: slog.New(slog.DiscardHandler),
@@ -45,7 +47,7 @@ func newNetwork(ctx context.Context, names ...string) *network {
 func (n *network) breakOne() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	at := rand.IntN(len(n.streams) + 1)
+	at := n.random.IntN(len(n.streams) + 1)
 	for p := range n.streams {
 		at--
 		if at < 0 {

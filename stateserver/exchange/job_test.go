@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
@@ -20,13 +21,14 @@ import (
 // checkpoints begin and are aborted, and the region is assigned again, with subtasks that hear of it late. Cuts are aligned or early,
 // and jobs by key go on at another parallelism. All time is that of a bubble, so that slow subtasks cost nothing, and what is left running at the end fails the test.
 func TestExchange_RandomJobs(t *testing.T) {
-	seeds := 60
+	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 10
 	}
-	for seed := range seeds {
+	for i := range seeds {
+		seed := testseed.First() - 1 + i
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { newJob(t, uint64(seed)).run() })
+			synctest.Test(t, func(t *testing.T) { newJob(t, seed).run() })
 		})
 	}
 }
@@ -117,6 +119,7 @@ func (j *job) run() {
 		// Small enough that queues are often full.
 		x.limits = limits{queueBytes: 4 << 10, maxInHand: 2, inHandBytes: 3 << 10, mergeBytes: 2 << 10, gatherBytes: 1 << 10, cutAfter: 5 * time.Millisecond}
 	}
+	pauses := rand.New(rand.NewPCG(j.rng.Uint64(), 2))
 	j.mu.Lock()
 	j.assign()
 	j.mu.Unlock()
@@ -125,7 +128,7 @@ func (j *job) run() {
 		select {
 		case <-j.done:
 			ended = true
-		case <-time.After(time.Duration(rand.IntN(20)) * time.Millisecond):
+		case <-time.After(time.Duration(pauses.IntN(20)) * time.Millisecond):
 			j.disturb(time.Since(start) < faults)
 		}
 		if time.Since(start) > patience {

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 // byDefault is the strategy of a job with windows that says nothing about time.

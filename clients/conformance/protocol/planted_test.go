@@ -1,3 +1,5 @@
+//go:build full
+
 package protocol
 
 import (
@@ -24,7 +26,6 @@ var planted = []struct{ bug, scenario string }{
 }
 
 func TestPlanted(t *testing.T) {
-	conformance.RequirePlanted(t)
 	for _, l := range chosen(t) {
 		for _, p := range planted {
 			t.Run(l.Name+"/"+p.bug, func(t *testing.T) {

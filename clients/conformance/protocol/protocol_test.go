@@ -1,3 +1,5 @@
+//go:build full
+
 // Package protocol holds clients to docs/internals/protocol.md: it starts the test operator of a
 // language as a process, and plays the host and Kafka for it.
 package protocol

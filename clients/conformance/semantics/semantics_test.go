@@ -1,3 +1,5 @@
+//go:build full
+
 // Package semantics compares what comes of a job with what its input leads to, for the test
 // operator of each client, on a cluster of three processes and a real Kafka that are killed.
 package semantics

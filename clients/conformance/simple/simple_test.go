@@ -1,3 +1,5 @@
+//go:build full
+
 // Package simple holds clients to docs/internals/simple-mode.md: it starts the test operator of a language as a process, and plays the
 // node for it.
 package simple
@@ -44,7 +46,6 @@ var planted = []struct{ bug, scenario string }{
 }
 
 func TestPlanted(t *testing.T) {
-	conformance.RequirePlanted(t)
 	for _, l := range chosen(t) {
 		for _, p := range planted {
 			t.Run(l.Name+"/"+p.bug, func(t *testing.T) {

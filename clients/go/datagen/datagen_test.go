@@ -12,6 +12,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 // all reads splits from the given offsets to the end.

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	"github.com/holdfast-io/holdfast/internal/require"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 // TestWriter_KnowsTheOldest of what waits, in whatever order partitions answer: its age ends an attempt, however

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 // TestBatch_RoundTrip: records come out as they went in, null apart from empty.

@@ -72,7 +72,7 @@ def mariadb(tmp_path, monkeypatch):
     """Starts a server with an empty database, and returns a cursor."""
     program = shutil.which("mariadbd", path=os.environ["PATH"] + ":/usr/sbin")
     if not program:
-        pytest.skip("MariaDB is not installed: apt-get install mariadb-server-core")
+        pytest.fail("MariaDB is not installed: apt-get install mariadb-server-core")
     with socket.create_server(("127.0.0.1", 0)) as free:
         port = free.getsockname()[1]
     (tmp_path / "shop").mkdir()

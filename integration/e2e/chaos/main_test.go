@@ -1,3 +1,5 @@
+//go:build full
+
 // Package chaos has the tests of jobs that go from Kafka to Kafka while what they run on
 // dies.
 package chaos

@@ -1,3 +1,5 @@
+//go:build full
+
 package connectors
 
 import (
@@ -346,9 +348,6 @@ func TestFollow_Refusals(t *testing.T) {
 
 // P5: for five minutes, the followed table is quiet and another one is busy.
 func TestFollow_RetainedLogStaysLevel(t *testing.T) {
-	if !long() {
-		t.Skip("this test takes five minutes, so only `make test-postgres` runs it")
-	}
 	r := followRig(t, startCluster(t, 1), "copy")
 	r.db.Query(t, accountTables+"INSERT INTO accounts (n) VALUES (1); CREATE TABLE busy (notes text)")
 	r.start()

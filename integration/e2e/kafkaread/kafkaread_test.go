@@ -1,7 +1,8 @@
+//go:build full
+
 package kafkaread_test
 
 import (
-	"math/rand/v2"
 	"os"
 	"strconv"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	clientkafka "github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/e2e/kafkaread"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 var engines = map[string]kafkaread.Open{"columnar": kafkaread.Source(clientkafka.Columnar)}
@@ -47,5 +49,5 @@ func brokers(t *testing.T, k *kafka.Cluster) kafkaread.Brokers {
 }
 
 func TestEngines_ReadTheSame(t *testing.T) {
-	kafkaread.Compare(t, brokers(t, kafka.Shared(t)), topics(t, 8), rand.Uint64(), engines)
+	kafkaread.Compare(t, brokers(t, kafka.Shared(t)), topics(t, 8), testseed.First(), engines)
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 package languages
 
 import (
@@ -14,14 +16,6 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
 
-// long skips a test unless HOLDFAST_TEST_LANGUAGES asks for it.
-func long(t *testing.T) {
-	t.Helper()
-	if os.Getenv("HOLDFAST_TEST_LANGUAGES") == "" {
-		t.Skip("`make languages` runs it")
-	}
-}
-
 func TestLanguageKills_Go(t *testing.T)            { kills(t, "go") }
 func TestLanguageKills_GoOnNodes(t *testing.T)     { kills(t, "go-on-nodes") }
 func TestLanguageKills_Python(t *testing.T)        { kills(t, "python") }
@@ -31,7 +25,6 @@ func TestLanguageKills_TypeScript(t *testing.T)    { kills(t, "typescript") }
 
 // kills: while processes, leaders and hosts die, an exactly-once sink has each result once.
 func kills(t *testing.T, name string) {
-	long(t)
 	l := named(t, name)[0]
 	r := newRun(t)
 	r.Program = program(l, r)

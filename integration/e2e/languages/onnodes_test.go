@@ -1,3 +1,5 @@
+//go:build full
+
 package languages
 
 import (
@@ -88,7 +90,6 @@ func hex(b []byte) string {
 
 // TestOnNodes_ANewVersionChangesWhoReads: a running job goes to the nodes with its source, and comes back, with each result once.
 func TestOnNodes_ANewVersionChangesWhoReads(t *testing.T) {
-	long(t)
 	languages, r := named(t, "go", "go-on-nodes", "go"), newRun(t)
 	stop, env := r.Feed.Flow(1, 20*time.Millisecond), r.Env
 	for i, l := range languages {

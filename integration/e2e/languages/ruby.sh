@@ -1,15 +1,9 @@
 #!/usr/bin/env bash
-# ruby.sh DIR - generates into DIR what clients/conformance/minimal.rb needs. As root with CI=true it installs Debian's packages
-# for that; otherwise it names those that are missing.
+# ruby.sh DIR - generates into DIR what clients/conformance/minimal.rb needs.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
 dir=${1:?usage: ruby.sh DIR} packages=(ruby ruby-grpc ruby-grpc-tools)
 
 there() { ruby -e 'require "grpc"' && command -v protoc && command -v grpc_ruby_plugin; } >/dev/null 2>&1
-if ! there && [ "${CI:-}" = true ] && [ "$(id -u)" = 0 ]; then
-  export DEBIAN_FRONTEND=noninteractive
-  timeout 300 apt-get update -qq
-  timeout 600 apt-get install -y -qq --no-install-recommends "${packages[@]}"
-fi
 there || { echo "missing: Ruby with gRPC (apt-get install ${packages[*]})" >&2; exit 1; }
 protoc -I proto/holdfast/simple/v1 --ruby_out="$dir" --grpc_out="$dir" --plugin=protoc-gen-grpc="$(command -v grpc_ruby_plugin)" simple.proto

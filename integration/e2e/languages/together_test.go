@@ -1,3 +1,5 @@
+//go:build full
+
 package languages
 
 import (
@@ -19,7 +21,6 @@ func TestThreeLanguages_GraphInTypeScript(t *testing.T) { together(t, "typescrip
 // together kills each process, and the node that reads the source, under traffic. After each kill a checkpoint is compared with the
 // input, and in the end the output.
 func together(t *testing.T, names ...string) {
-	long(t)
 	languages, r := named(t, names...), newRun(t)
 	r.Program = program(languages[0], r, "--part", "graph", "--relay")
 	var kills []func()

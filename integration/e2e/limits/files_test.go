@@ -1,3 +1,5 @@
+//go:build full
+
 package limits
 
 import (
@@ -25,9 +27,6 @@ type order = nexmark.Order
 
 // withinMemory runs a job over a CSV file of orders, and checks the node's peak resident memory. The node has no memory limit to adapt to.
 func withinMemory(t *testing.T, orders iter.Seq[generator.Order], job func(rows *holdfast.DataStream[order], dir string)) (dir string) {
-	if os.Getenv("HOLDFAST_TEST_LARGE_FILES") == "" {
-		t.Skip("`make large-files` runs this test")
-	}
 	c := harness.Processes(t, harness.Options{Size: 1, Files: true})
 	file := c.FilesDir() + "/orders.csv"
 	defer func() { require.NoError(t, os.Remove(file)) }() // the directory of a failed test is kept

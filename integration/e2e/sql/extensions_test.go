@@ -1,3 +1,5 @@
+//go:build full
+
 package sql
 
 import (
@@ -25,11 +27,11 @@ var delegatingViews = []delegatingView{
 const digitsFunction = `CREATE FUNCTION digits(s text) RETURNS int LANGUAGE plpgsql AS $$ DECLARE n int := 0; BEGIN
 	FOR i IN 1..length(s) LOOP n := n + (substr(s, i, 1) ~ '\d')::int; END LOOP; RETURN n; END $$`
 
-// start fills the table, and has one node maintain the view. It skips the test if the server lacks the extension.
+// start fills the table, and has one node maintain the view. It fails the test if the server lacks the extension.
 func (v delegatingView) start(t testing.TB, rows int) *rig {
 	r := newRigWith(t, harness.Options{Size: 1}, "autovacuum=off")
 	if len(r.db.Query(t, "SELECT 1 FROM pg_available_extensions WHERE name = '"+v.extension+"'")) == 0 {
-		t.Skipf("the server lacks the extension %s; run the test with scripts/postgres-newest.sh --extensions", v.extension)
+		t.Fatalf("the server lacks the extension %s; run the test with scripts/postgres-newest.sh --extensions", v.extension)
 	}
 	r.db.UseLocale(postgrestest.English)
 	r.db.Query(t, fmt.Sprintf(`RESET ROLE; CREATE EXTENSION IF NOT EXISTS %s; SET ROLE app; %s; CREATE TABLE t (id int PRIMARY KEY, s text, x %s);

@@ -1,3 +1,5 @@
+//go:build full
+
 package sql
 
 import (
@@ -16,7 +18,7 @@ import (
 )
 
 var (
-	firstSeed  = flag.Uint64("sql.seed", testseed.OfCommit(), "the seed of the first schema")
+	firstSeed  = flag.Uint64("sql.seed", testseed.First(), "the seed of the first schema")
 	queryCount = flag.Int("sql.queries", 3, "the number of generated queries")
 )
 

@@ -1,3 +1,5 @@
+//go:build full
+
 package sql
 
 import (
@@ -12,10 +14,11 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-var hungrySeed = flag.Uint64("sql.memory-seed", 1, "the seed of the first query that needs much memory")
+var hungrySeed = flag.Uint64("sql.memory-seed", testseed.First(), "the seed of the first query that needs much memory")
 
 // hungryShapes are queries over `input`, which has a number n, a group k and a long text s. `{...}` is repeated, with a number for #.
 var hungryShapes = []string{

@@ -1,3 +1,5 @@
+//go:build full
+
 package sql
 
 import (
@@ -203,8 +205,9 @@ func TestServe_ALargeTableIsReplayedUnderChanges(t *testing.T) {
 	first, second := served{"first": "SELECT count(note)" + both}, served{"second": "SELECT count(*), sum(length(note))" + both}
 	r.declare(first)
 	r.readOwnWrites(first)
+	random := rand.New(rand.NewPCG(*firstSeed, 0))
 	stop := r.repeat(10*time.Millisecond, func() string {
-		return fmt.Sprintf("UPDATE packed SET note = note || note WHERE id = %d; DELETE FROM plain WHERE id = '%[1]d'", rand.IntN(50000))
+		return fmt.Sprintf("UPDATE packed SET note = note || note WHERE id = %d; DELETE FROM plain WHERE id = '%[1]d'", random.IntN(50000))
 	})
 	defer r.begin("SELECT pg_current_xact_id()")() // so the rows cannot come from the database
 	r.declare(second)

@@ -1,3 +1,5 @@
+//go:build full
+
 package sql
 
 import (
@@ -15,11 +17,12 @@ import (
 	"github.com/holdfast-io/holdfast/integration/kafka"
 	"github.com/holdfast-io/holdfast/integration/sqlcheck"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 var (
 	topicQueries = flag.Int("sql.topic-queries", 3, "the generated queries of TestTopics_LiveAndBacklogEqualPostgreSQL")
-	topicSeed    = flag.Uint64("sql.topic-seed", 1, "the seed of those queries and of their events")
+	topicSeed    = flag.Uint64("sql.topic-seed", testseed.First(), "the seed of those queries and of their events")
 )
 
 // history writes records with old timestamps to a topic that keeps them.

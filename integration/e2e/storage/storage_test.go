@@ -1,3 +1,5 @@
+//go:build full
+
 package storage_test
 
 import (

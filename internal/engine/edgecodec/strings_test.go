@@ -7,6 +7,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 // Strings near the end of a value share one copy. No string may refer to the message itself.

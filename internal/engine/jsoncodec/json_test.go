@@ -13,6 +13,8 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
+
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 type Inner struct {

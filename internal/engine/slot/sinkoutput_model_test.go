@@ -12,6 +12,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 

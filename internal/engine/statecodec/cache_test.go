@@ -14,6 +14,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 )
 
 type line struct {

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"io"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -44,53 +43,6 @@ func expectParts(t *testing.T, what string, got []string, want ...string) {
 	if !slices.EqualFunc(got, want, strings.Contains) {
 		t.Errorf("%s:\n got %.300q\nwant %q", what, got, want)
 	}
-}
-
-func TestAvro_FilesOfOtherLibraries(t *testing.T) {
-	files, want := avroFiles(t)
-	t.Run("are read from any position", func(t *testing.T) {
-		for _, name := range avroWriters {
-			for _, step := range []int{1, 77, 1000} {
-				rowstest.Equal(t, name, read(source(t, "avro"), files(name), step), want)
-			}
-		}
-		rowstest.Equal(t, "no rows", read(source(t, "avro"), files("empty"), 1), nil)
-		rowstest.Equal(t, "no bytes", read(source(t, "avro"), nil, 1), nil)
-	})
-	t.Run("follow the declared columns", func(t *testing.T) {
-		const fields = "order_id BIGINT NOT NULL, day TIMESTAMP_LTZ, lines ARRAY<ROW<unit_price DECIMAL(3, 2)>>, shop INT"
-		in := file(files("deflate"))
-		in.Partition = []rows.PartitionValue{{Column: "shop", Text: "7"}}
-		got, _ := readSome(source(t, "avro&time-zone=Europe/Berlin&columns="+fields), in, nil, 2)
-		rowstest.Equal(t, "columns", got[1:], []string{`{"order_id":1790000000000000514,"day":"2026-03-29T22:00:00Z","lines":[{"unit_price":"0.50"}],"shop":7}`})
-		got, _ = readSome(typed(t, "avro&time-zone=Europe/Berlin", fields), in, nil, 1)
-		for _, part := range []string{`"order_id":1790000000000000513`, `"day":"2026-03-28T23:00:00Z"`, `"shop":7`, `"state":"OPEN"`} {
-			expectParts(t, "a program's type", got, part)
-		}
-		expectParts(t, "a misspelled column", read(source(t, "avro&columns=paid BOOLEAN, costumer STRING"), files("null"), 1), `has no column "costumer", but has "customer"`)
-	})
-	t.Run("name their damage", func(t *testing.T) {
-		changed := files("snappy")
-		changed[len(changed)-18]++
-		for cause, data := range map[string][]byte{
-			`codec "xz" is not supported`: files("xz"), "cut off": files("deflate")[:3000], "checksum is wrong": changed,
-			"file's marker": append(files("null")[:len(files("null"))-1], 0), "no Avro container file": []byte("a,b\n"),
-		} {
-			got := read(source(t, "avro"), data, 1000)
-			if last := got[len(got)-1]; !strings.HasPrefix(last, "*rows.DamagedFile") || !strings.Contains(last, cause) {
-				t.Errorf("got %s, want damage with %q", last, cause)
-			}
-			rowstest.Equal(t, "the rows before "+cause, got[:len(got)-1], want[:len(got)-1])
-		}
-		expectParts(t, "as CSV", read(source(t, "csv"), files("null"), 1), "set format to avro")
-	})
-	t.Run("take an outage for no damage", func(t *testing.T) {
-		in := file(files("null"))
-		in.ReaderAt = io.NewSectionReader(in.ReaderAt, 0, 100)
-		if _, err := source(t, "avro").NewReader(in, nil); err == nil || errors.As(err, new(*rows.DamagedFile)) {
-			t.Errorf("got %v, want the error of the store", err)
-		}
-	})
 }
 
 func TestAvro_ContinuesAfterAFailedRecord(t *testing.T) {
@@ -138,19 +90,6 @@ func TestAvro_ChargesItsBlocks(t *testing.T) {
 func TestAvro_CannotBeWritten(t *testing.T) {
 	if _, err := ForSink(properties("avro")); err == nil || !strings.Contains(err.Error(), "can only be read") {
 		t.Errorf("got %v, want a refusal", err)
-	}
-}
-
-func TestPublic_Avro(t *testing.T) {
-	for _, path := range rowstest.PublicFiles(t, "avro/*.avro") {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			got := read(source(t, "avro"), load(t, path), 3)
-			if len(got) == 1 && strings.Contains(got[0], `codec "xz"`) {
-				t.Skip(got[0])
-			}
-			lines := rowstest.Python(t, "../messageformat/testdata/container.py", path)[1:]
-			rowstest.Equal(t, "rows", got, slices.DeleteFunc(lines, func(line string) bool { return line[0] == ':' }))
-		})
 	}
 }
 

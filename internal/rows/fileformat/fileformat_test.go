@@ -139,18 +139,6 @@ func TestGolden_SurvivesRejectedRowsInEveryFormat(t *testing.T) {
 	}
 }
 
-func TestOrders_ResumeAndAreReadByDuckDB(t *testing.T) {
-	want := orders(22000)
-	for _, variant := range variants {
-		f, err := ForSink(properties(variant + orderColumns))
-		require.NoError(t, err)
-		data := write(t, variant+orderColumns, want)
-		rowstest.Equal(t, variant, read(source(t, nameOf(variant)+orderColumns), data, 7001), want)
-		query := `select * replace (amount::decimal(12,2) as amount, "at"::timestamptz as "at") from read_` + nameOf(variant) + "(?)"
-		rowstest.Equal(t, "DuckDB, "+variant, rowstest.DuckDB(t, query, save(t, "f"+f.Extension(), data)), want)
-	}
-}
-
 func TestWriter_OmitsAndCountsFields(t *testing.T) {
 	for _, variant := range variants {
 		var out bytes.Buffer

@@ -2,9 +2,7 @@ package fileformat
 
 import (
 	"errors"
-	"fmt"
 	"io"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +10,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows"
-	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
 )
 
 // within returns a file whose reader is charged to a budget of so many bytes.
@@ -21,50 +18,6 @@ func within(t *testing.T, limit int64, data []byte) (rows.File, *budget.Budget) 
 	_, in.Memory = b.Hold(t.Context(), "job", budget.Readers)
 	in.TempDir = t.TempDir()
 	return in, b
-}
-
-// DuckDB's pages have up to 100 MiB for each column.
-func TestParquet_PagesBeyondMemoryGoToTheDisk(t *testing.T) {
-	const count, width = 12000, 1000
-	path := filepath.Join(t.TempDir(), "f.parquet")
-	rowstest.DuckDB(t, fmt.Sprintf("copy (select lpad(i::text, %d, 'a') a, lpad((i // 20)::text, %[1]d, 'b') b, lpad(i::text, %[1]d, 'c') c from range(%d) t(i)) to '%s'", width, count, path))
-	in, b := within(t, 16<<20, load(t, path))
-	before := heap()
-	r, err := source(t, "parquet").NewReader(in, nil)
-	require.NoError(t, err)
-	pad := func(with string, n int) string { return strings.Repeat(with, width-len(fmt.Sprint(n))) + fmt.Sprint(n) }
-	for i := range count {
-		row, err := r.Next()
-		if want := fmt.Sprintf(`{"a":"%s","b":"%s","c":"%s"}`, pad("a", i), pad("b", i/20), pad("c", i)); err != nil || string(row) != want {
-			t.Fatalf("row %d: got %.50s and %v", i, row, err)
-		}
-	}
-	if held := heap() - before; held > b.Limit()/4 {
-		t.Errorf("the reader holds %d bytes of the heap, want at most a quarter of the budget", held)
-	}
-	r.Close()
-	if len(b.Holdings()) > 0 {
-		t.Errorf("%v is left", b.Holdings())
-	}
-
-	in.TempDir = filepath.Join(in.TempDir, "missing")
-	if got, _ := readSome(source(t, "parquet"), in, nil, 1); !strings.HasPrefix(got[0], "*fmt.wrapError spill Parquet pages") {
-		t.Errorf("got %.100s, want an outage of the disk", got[0])
-	}
-}
-
-func TestParquet_EveryEncodingIsReadFromTheDisk(t *testing.T) {
-	columns, golden := rowstest.Golden(t)
-	var want []string
-	for i := range 3 * len(golden) { // the padding uses up the heap that every reader gets
-		want = append(want, fmt.Sprintf(`{"padding":"%0400000d",%s`, i, golden[i%len(golden)][1:]))
-	}
-	path := save(t, "f.parquet", write(t, "parquet&columns=padding STRING, "+columns, want))
-	for _, theirs := range rowstest.Python(t, "testdata/rewrite.py", path) {
-		in, _ := within(t, 1<<20, load(t, theirs))
-		got, _ := readSome(source(t, "parquet"), in, nil, 999)
-		rowstest.Equal(t, theirs, got, want)
-	}
 }
 
 // heapFallsTo waits, because text readers keep a spare buffer for a few seconds.

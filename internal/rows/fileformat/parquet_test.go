@@ -1,8 +1,9 @@
+//go:build full
+
 package fileformat
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -72,35 +73,6 @@ func TestParquet_IntervalsOfDuckDB(t *testing.T) {
 	path := save(t, "f.parquet", nil)
 	rowstest.DuckDB(t, "copy (select interval '14 months 2 days 90.5 seconds' a, interval '0 seconds' b) to '"+path+"'")
 	expect(t, []string{"parquet", string(load(t, path)), `{"a":"P14M2DT1M30.5S","b":"PT0S"}`}, 9)
-}
-
-func TestPublic_Parquet(t *testing.T) {
-	// The reason for each part of a name. The checksums are wrong on purpose.
-	refusals := map[string]string{".encrypted": "encrypted", "corrupt-checksum": "wrong checksum", "large_string_map": "larger than 256 MiB"}
-	counts := map[string]int{}
-	for _, path := range rowstest.PublicFiles(t, "parquet/*.parquet*") {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			got := read(source(t, "parquet"), load(t, path), 3001)
-			for part, reason := range refusals {
-				if strings.Contains(t.Name(), part) {
-					counts[reason]++
-					if !strings.Contains(got[len(got)-1], reason) {
-						t.Errorf("got %s, want %q", got[len(got)-1], reason)
-					}
-					return
-				}
-			}
-			counts["read"]++
-			if strings.Contains(path, "incorrect_map_schema") { // pyarrow refuses it
-				rowstest.Equal(t, "DuckDB", got, rowstest.DuckDB(t, "from read_parquet(?)", path))
-			} else if strings.Contains(path, "int96_from_spark") { // pyarrow misreads the last row; the file's page has its value
-				rowstest.Equal(t, "pyarrow", got, append(rowstest.Python(t, "testdata/public.py", path)[:5], `{"a":"+290000-12-30T23:00:00Z"}`))
-			} else {
-				rowstest.Equal(t, "pyarrow", got, rowstest.Python(t, "testdata/public.py", path))
-			}
-		})
-	}
-	t.Log(counts)
 }
 
 func FuzzParquet(f *testing.F) {

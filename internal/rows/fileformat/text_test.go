@@ -9,7 +9,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows"
-	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
 )
 
 func inUTF16(order binary.AppendByteOrder, text string) string {
@@ -201,26 +200,6 @@ func TestCSV_EmptyRowHasNoEventTime(t *testing.T) {
 	}
 }
 
-func TestCSV_RowsOfNullsComeBack(t *testing.T) {
-	for _, want := range [][]string{{nulls, textX, nulls, nulls}, {nulls}, {`{"a":null}`, `{"a":""}`, `{"a":" "}`, `{"a":"NULL"}`, `{"a":null}`}} {
-		data := write(t, "csv", want)
-		rowstest.Equal(t, "ours", read(source(t, "csv"), data, 1), want)
-		query := "from read_csv(?, header = true, all_varchar = true, allow_quoted_nulls = false)"
-		rowstest.Equal(t, "DuckDB", rowstest.DuckDB(t, query, save(t, "f.csv", data)), want)
-	}
-}
-
-func TestCSV_ALoneNullOfATypedColumnIsNoEmptyLine(t *testing.T) {
-	const format = "csv&columns=a INT"
-	want := []string{`{"a":1}`, `{"a":null}`}
-	data := write(t, format, want)
-	if string(data) != "a\n1\n\"\"\n" {
-		t.Errorf("wrote %q", data)
-	}
-	rowstest.Equal(t, "ours", read(source(t, format), data, 1), want)
-	rowstest.Equal(t, "DuckDB", rowstest.DuckDB(t, "from read_csv(?, header = true)", save(t, "f.csv", data)), want)
-}
-
 func TestJSON_WarnsOfDigitsThatAFloatLoses(t *testing.T) {
 	for _, c := range []struct{ format, value, want string }{
 		{"json", "1234567890.12345678", "long-numbers"},
@@ -274,32 +253,6 @@ func TestText_WrittenBytes(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", c[0], got, c[2])
 		}
 	}
-}
-
-func TestText_ReadsFilesOfDuckDB(t *testing.T) {
-	want := orders(300)
-	from := save(t, "orders.parquet", write(t, "parquet"+orderColumns, want))
-	for name, ending := range map[string]string{"csv": ".csv.zst", "json": ".json.gz"} {
-		rowstest.DuckDB(t, "copy (from read_parquet(?)) to '"+from+ending+"'", from)
-		rowstest.Equal(t, name, read(source(t, name+orderColumns), load(t, from+ending), 99), want)
-	}
-}
-
-func TestText_ReadsBzip2(t *testing.T) {
-	path := save(t, "f", nil)
-	rowstest.Python(t, `import sys, bz2; open(sys.argv[1], "wb").write(bz2.compress(b"a,b\n") + bz2.compress("1,é\n1,é".encode(), 1))`, path)
-	data := string(load(t, path))
-	expect(t, []string{pair, data, oneX, oneX}, 1)
-	expect(t, []string{pair, data[:len(data)-9], "damaged or cut off"}, 1)
-}
-
-func TestPublic_CSV(t *testing.T) {
-	files := rowstest.PublicFiles(t, "csv/*.csv")
-	for _, path := range files {
-		want := rowstest.Python(t, `import sys, csv, rowstest; rowstest.show(csv.DictReader(open(sys.argv[1], newline="")))`, path)
-		rowstest.Equal(t, path, read(source(t, "csv"), load(t, path), 2), want)
-	}
-	t.Logf("%d files read", len(files))
 }
 
 func fuzzText(f *testing.F, name string) {

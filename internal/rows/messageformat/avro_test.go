@@ -2,7 +2,6 @@ package messageformat
 
 import (
 	"fmt"
-	"path/filepath"
 	"strings"
 	"testing"
 
@@ -19,46 +18,12 @@ func goldenAvro(t testing.TB) (*registrytest.Registry, []string) {
 	return r, golden
 }
 
-func TestAvro_GoldenInBothDirections(t *testing.T) {
-	r, golden := goldenAvro(t)
-	throughConfluent(t, r, encoder(t, r), "AVRO", golden, golden)
-}
-
-func TestAvro_UnionsDefaultsAndRecursion(t *testing.T) {
-	r := registrytest.Start(t)
-	r.Register("t-value", "AVRO", `{"type":"record","name":"a.Tree","fields":[{"name":"left","type":["null","Tree"]},
-		{"name":"v","type":["long","null",{"type":"enum","name":"E","symbols":["A","B"]}],"default":7}]}`)
-	e := encoder(t, r)
-	full := `{"left":{"left":null,"v":{"long":7}},"v":{"a.E":"B"}}`
-	throughConfluent(t, r, e, "AVRO", []string{full}, []string{`{"left":{"left":null,"v":7},"v":"B"}`})
-	expect(t, decode(t, decoder(t, r), encode(e, `{"v":{"a.E":"B"},"left":{}}`)), full)
-	expect(t, decode(t, decoder(t, r), encode(e, `{"v":"A","left":{"v":1}}`)), `{"left":{"left":null,"v":{"long":1}},"v":{"a.E":"A"}}`)
-	expect(t, encode(e, `{"v":1.5}`), "rejected: column v", "long, null, a.E")
-	expect(t, encode(e, `{"v":{"a.E":"hunter2"}}`), "rejected", "symbol")
-	expect(t, encode(e, `{"left":{"x":1}}`), `mismatch: field "left.x"`)
-}
-
 func TestAvro_AValueThatFitsTwoBranchesNeedsATag(t *testing.T) {
 	r := registrytest.Start(t)
 	r.Register("t-value", "AVRO", `{"type":"record","name":"R","fields":[{"name":"v","type":["int","long","string","bytes"]}]}`)
 	for _, row := range []string{`{"v":1}`, `{"v":"aGk="}`} {
 		expect(t, encode(encoder(t, r), row), "rejected: column v", "names a branch")
 	}
-}
-
-func TestAvro_ResolvesAsFastavro(t *testing.T) {
-	const writer = `{"type":"record","name":"R","fields":[{"name":"gone","type":{"type":"map","values":"string"}},{"name":"old","type":"int"},
-		{"name":"e","type":{"type":"enum","name":"E","symbols":["A","B"]}},{"name":"u","type":["null","bytes"]}]}`
-	const reader = `{"type":"record","name":"R","fields":[{"name":"u","type":"string"},{"name":"new","aliases":["old"],"type":["null","double"]},
-		{"name":"e","type":{"type":"enum","name":"E","symbols":["X","A"],"default":"X"}},{"name":"added","default":[{"m":{"k":1.5},"e":"A"}],
-		"type":{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"m","type":{"type":"map","values":"float"}},{"name":"e","type":"E"}]}}}]}`
-	r := registrytest.Start(t)
-	r.Register("t-value", "AVRO", writer)
-	e, d := encoder(t, r), decoder(t, r, "registry.schema="+reader)
-	message := encode(e, `{"gone":{"a":"b"},"old":3,"e":"B","u":"aGk="}`)
-	rowstest.Equal(t, "resolved", []string{decode(t, d, message)}, rowstest.Python(t, `import io, json, sys, fastavro, rowstest
-rowstest.show([fastavro.schemaless_reader(io.BytesIO(bytes.fromhex(sys.argv[1])[5:]), *map(json.loads, sys.argv[2:]))])`, message, writer, reader))
-	expect(t, decode(t, d, encode(e, `{"gone":{},"old":3,"e":"A"}`)), `mismatch: field "u"`)
 }
 
 func TestAvro_SkipsFieldsThatTheReaderLacks(t *testing.T) {
@@ -81,21 +46,6 @@ func TestAvro_Payloads(t *testing.T) {
 		{`"string"`, "feffffff0f", "ends before"}, {`"string"`, "02ff", "UTF-8"}, {`"int"`, "0202", "continues after"}, {`"bytes"`, "6869", `"aGk="`},
 	} {
 		expect(t, decode(t, decoder(t, r), fmt.Sprintf("%010x%s", r.Register("s", "AVRO", c[0]), c[1])), c[2])
-	}
-}
-
-// TestPublic_Avro takes the records of container files for messages, and also encodes their rows again.
-func TestPublic_Avro(t *testing.T) {
-	for _, path := range rowstest.PublicFiles(t, "avro/*.avro") {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			r, lines := registrytest.Start(t), rowstest.Python(t, "testdata/container.py", path)
-			r.Register("t-value", "AVRO", lines[0])
-			d, e := decoder(t, r), encoder(t, r)
-			for i := 1; i < len(lines); i += 2 {
-				row := decode(t, d, "0000000001"+lines[i][1:])
-				rowstest.Equal(t, "decoded, and again", []string{row, decode(t, d, encode(e, row))}, []string{lines[i+1], row})
-			}
-		})
 	}
 }
 

@@ -174,20 +174,6 @@ func FuzzFraming(f *testing.F) {
 	})
 }
 
-func TestJSONSchema_InBothDirections(t *testing.T) {
-	r := registrytest.Start(t)
-	r.Register("id", "JSON", `{"type":"integer","minimum":1}`)
-	r.Register("t-value", "JSON", `{"title":"Golden","type":"object","required":["id"],"properties":{"id":{"$ref":"id.json"},
-		"code":{"pattern":"^x"},"closed":{"additionalProperties":false}}}`, registrytest.Reference{Name: "id.json", Subject: "id", Version: 1})
-	_, golden := rowstest.Golden(t)
-	e := encoder(t, r)
-	throughConfluent(t, r, e, "JSON", golden, golden)
-	expect(t, encode(e, `{"id":"hunter2"}`), "rejected: column id: expected integer")
-	expect(t, encode(e, `{"id":1,"code":"hunter2"}`), "rejected: column code", "pattern")
-	expect(t, encode(e, `{}`), "rejected: column id")
-	expect(t, encode(e, `{"id":1,"closed":{"x":1}}`), `mismatch: field "closed.x"`)
-}
-
 func TestSchemas_ReferToTheRegistryAlone(t *testing.T) {
 	r, file := registrytest.Start(t), t.TempDir()+"/other.json"
 	require.NoError(t, os.WriteFile(file, []byte("{}"), 0o600))

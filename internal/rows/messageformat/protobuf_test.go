@@ -1,15 +1,8 @@
 package messageformat
 
 import (
-	"encoding/base64"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/reflect/protodesc"
-
-	"github.com/holdfast-io/holdfast/internal/require"
-	"github.com/holdfast-io/holdfast/internal/rows"
-	"github.com/holdfast-io/holdfast/internal/rows/protobuf"
 	"github.com/holdfast-io/holdfast/internal/rows/registry/registrytest"
 )
 
@@ -20,24 +13,6 @@ const (
 		"cash":false,"card":null,"at":"1969-12-31T23:59:59.999999999Z","rate":0.0,"extra":{"a":[null,"é"]},"day":"2024-02-29","clock":"01:30:00.500",
 		"amount":"-12.50","parent":` + emptyOrder + `}`
 )
-
-func TestProtobuf_InBothDirections(t *testing.T) {
-	// Confluent's Python client asks for descriptors, which the fake does not compile.
-	schema, err := protobuf.Parse(rows.SchemaText{Text: load(t, "order.proto")})
-	require.NoError(t, err)
-	descriptor, err := proto.Marshal(protodesc.ToFileDescriptorProto(schema.File))
-	require.NoError(t, err)
-	r := registrytest.Start(t)
-	r.Register("t-value", "PROTOBUF", base64.StdEncoding.EncodeToString(descriptor))
-	e := encoder(t, r, "registry.message=Shop.Order")
-	throughConfluent(t, r, e, "PROTOBUF", []string{emptyOrder, fullOrder}, []string{`{}`,
-		`{"id":"-9223372036854775808","serialNumber":"18446744073709551615","note":"","status":"PAID","weights":[1.5,"NaN"],"parts":{"-1":"aGk=","2":""},
-		"cash":false,"at":"1969-12-31T23:59:59.999999999Z","rate":0.0,"extra":{"a":[null,"é"]},"day":{"year":2024,"month":2,"day":29},
-		"clock":{"hours":1,"minutes":30,"nanos":500000000},"amount":{"value":"+x4=","precision":4,"scale":2},"parent":{}}`})
-	expect(t, encode(e, `{"cash":true,"card":1}`), "rejected", "oneof payment")
-	expect(t, encode(e, `{"parent":{"card":-1}}`), "rejected: column parent.card")
-	expect(t, encode(e, `{"serial_numbr":1}`), "mismatch", "did you mean serial_number")
-}
 
 func TestProtobuf_FollowsReferences(t *testing.T) {
 	r := registrytest.Start(t)

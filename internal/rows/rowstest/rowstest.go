@@ -79,11 +79,11 @@ func Golden(t testing.TB) (columns string, rows []string) {
 	return columns[2:], rows
 }
 
-// PublicFiles returns the files that match a pattern below HOLDFAST_FORMAT_CASES, or skips the test.
+// PublicFiles returns the files that match a pattern below HOLDFAST_FORMAT_CASES, or fails the test.
 func PublicFiles(t testing.TB, pattern string) []string {
 	dir := os.Getenv("HOLDFAST_FORMAT_CASES")
 	if dir == "" {
-		t.Skip("HOLDFAST_FORMAT_CASES is not set; see internal/rows/DESIGN.md")
+		t.Fatal("HOLDFAST_FORMAT_CASES is not set; see internal/rows/DESIGN.md")
 	}
 	files, err := filepath.Glob(filepath.Join(dir, pattern))
 	if len(files) == 0 {

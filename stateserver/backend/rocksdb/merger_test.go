@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
 	"github.com/holdfast-io/holdfast/keyedstate"
 )
 

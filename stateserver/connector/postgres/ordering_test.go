@@ -1,3 +1,5 @@
+//go:build full
+
 package postgres_test
 
 import (
@@ -9,12 +11,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 	"github.com/holdfast-io/holdfast/stateserver/publish/publishtest"
 )
 
-var seed = flag.Uint64("seed", 1, "the seed of the random changes")
+var seed = flag.Uint64("seed", testseed.First(), "the seed of the random changes")
 
 var skipping = publish.Policy{Action: holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP, Share: 1}
 

@@ -1,3 +1,5 @@
+//go:build full
+
 package postgres_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build full
+
 package postgres_test
 
 import (
@@ -76,9 +78,6 @@ func TestSink_AppendsOnlyToRowsWithoutAKey(t *testing.T) {
 }
 
 func TestTarget_ThroughPgBouncer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it repeats TestTarget_Suite through a pooler, so it runs only without -short")
-	}
 	d := start(t)
 	d.url = d.StartPgBouncer()
 	publishtest.RunTarget(t, d.place, crashpoint.Producing, crashpoint.OffsetsSent)

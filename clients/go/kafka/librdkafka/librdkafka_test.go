@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -23,6 +22,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/integration/e2e/kafkaread"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 func TestReader_OffsetsAreNeverLibrdkafkasAffair(t *testing.T) {
@@ -77,7 +77,7 @@ func TestReader_GivesWhatOthersGive(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	kafkaread.Compare(t, kafkaread.Brokers{Servers: c.ListenAddrs(), Compact: c.Compact}, 6, rand.Uint64(),
+	kafkaread.Compare(t, kafkaread.Brokers{Servers: c.ListenAddrs(), Compact: c.Compact}, 6, testseed.First(),
 		map[string]kafkaread.Open{"columnar": kafkaread.Source(kafka.Columnar), "librdkafka": kafkaread.Source(kafka.Librdkafka)})
 }
 

@@ -3,7 +3,6 @@ package filesink_test
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -111,18 +110,6 @@ func (r root) suite(t *testing.T) {
 }
 
 func TestTarget_Local(t *testing.T) { local(t).suite(t) }
-
-func TestTarget_S3(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it builds and starts an S3 server, so it runs only without -short")
-	}
-	const script = "../../../../integration/s3/s3.sh"
-	dir := t.TempDir()
-	t.Cleanup(func() { require.NoError(t, exec.Command(script, "down", "--hard", "--dir", dir).Run()) })
-	endpoint, err := exec.Command(script, "up", "--dir", dir, "--bucket", "lake").Output()
-	require.NoError(t, err)
-	bucket(t, strings.TrimSpace(string(endpoint)), dir+"/buckets/lake").suite(t)
-}
 
 func TestProbe_StoreIgnoresConditions(t *testing.T) {
 	sink, _ := bucket(t, s3test.New(t).URL, "").sink()

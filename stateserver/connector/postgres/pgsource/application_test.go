@@ -1,3 +1,5 @@
+//go:build full
+
 package pgsource
 
 import (
@@ -98,9 +100,6 @@ func TestApplication_KeepsItsUpdates(t *testing.T) {
 		j.expectGap(gapPublication)
 	})
 	try("FrozenReaderLosesItsLocks", 13, createPlain, func(j *job) {
-		if testing.Short() {
-			j.t.Skip("it waits for a timeout of the server, so it runs only without -short")
-		}
 		c, err := parse(j.spec, &connector.Env{})
 		require.NoError(j.t, err)
 		frozen, err := c.dial(j.t.Context())
@@ -110,9 +109,6 @@ func TestApplication_KeepsItsUpdates(t *testing.T) {
 		j.apply("ALTER TABLE @ ADD note text")
 	})
 	try("FrozenReaderInAResultLosesItsLocks", 13, createPlain+writeRows, func(j *job) {
-		if testing.Short() {
-			j.t.Skip("it waits for a timeout of the server, so it runs only without -short")
-		}
 		c, err := parse(j.spec, &connector.Env{})
 		require.NoError(j.t, err)
 		frozen, err := c.dial(j.t.Context())

@@ -1,3 +1,5 @@
+//go:build full
+
 package pgsource
 
 import (
@@ -13,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
@@ -352,6 +355,7 @@ func TestReader_CopiesThroughWritesAndRestarts(t *testing.T) {
 	defer stopWriters()
 	j, restarts := newJob(t, db, "t", "chunk.max-rows=40").start(false), 0
 	emitted := 0
+	random := rand.New(rand.NewPCG(testseed.First(), 0))
 	j.until("the table to be read", func() bool {
 		if len(j.values) == emitted {
 			return j.reader.Listing().Read
@@ -360,8 +364,8 @@ func TestReader_CopiesThroughWritesAndRestarts(t *testing.T) {
 		case turns <- struct{}{}:
 		default:
 		}
-		j.limit = 1 + rand.IntN(30)
-		switch n := rand.IntN(20); {
+		j.limit = 1 + random.IntN(30)
+		switch n := random.IntN(20); {
 		case n == 0:
 			j.start(false)
 			restarts++

@@ -1,3 +1,5 @@
+//go:build full
+
 package pgsource
 
 import (
@@ -69,9 +71,6 @@ func longSenderTimeout(t *testing.T, db *postgrestest.Server) {
 }
 
 func largeExcludedValue(t *testing.T, db *postgrestest.Server) {
-	if testing.Short() {
-		t.Skip("it sends 128 MiB, so it runs only without -short")
-	}
 	j := newJob(t, db, "files", "exclude-columns=content")
 	j.apply("CREATE TABLE @ (id int PRIMARY KEY, name text, content text)")
 	j.start(false).catchUp()

@@ -1,3 +1,5 @@
+//go:build full
+
 package pgsource
 
 import (
@@ -7,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/testseed"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
 var (
 	sqlSeeds     = flag.Int("sql-seeds", 1, "how many histories TestSQL_EveryOpenEqualsTheDatabase tries")
-	sqlFirstSeed = flag.Int("sql-seed", 1, "the seed of the first history")
+	sqlFirstSeed = flag.Int("sql-seed", int(testseed.First()), "the seed of the first history")
 )
 
 const randomTables = `CREATE TABLE clock (id int PRIMARY KEY, tick int); INSERT INTO clock VALUES (1, 0);

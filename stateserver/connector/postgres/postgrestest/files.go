@@ -22,7 +22,7 @@ func (s *Server) StopAndCopy(to string) {
 }
 
 // StartCopy starts a server on a copy of a data directory that [Server.StopAndCopy] has written. Only the same major version of PostgreSQL
-// can open such a directory, so StartCopy skips the test with any other.
+// can open such a directory, so StartCopy fails the test with any other.
 func StartCopy(t testing.TB, from string, settings ...string) *Server {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "holdfast-postgres-")
@@ -34,7 +34,7 @@ func StartCopy(t testing.TB, from string, settings ...string) *Server {
 	installed, err := exec.Command(s.Program("postgres"), "--version").Output()
 	require.NoError(t, err)
 	if major := strings.TrimSpace(string(written)); !strings.Contains(string(installed), "(PostgreSQL) "+major+".") {
-		t.Skipf("the data directory needs PostgreSQL %s, but this is %s; set HOLDFAST_TEST_POSTGRES", major, strings.TrimSpace(string(installed)))
+		t.Fatalf("the data directory needs PostgreSQL %s, but this is %s; set HOLDFAST_TEST_POSTGRES", major, strings.TrimSpace(string(installed)))
 	}
 	require.NoError(t, exec.Command("cp", "-a", from, s.DataDir()).Run())
 	require.NoError(t, filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {

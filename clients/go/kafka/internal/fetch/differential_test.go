@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/kafka/internal/fetch"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/integration/e2e/kafkaread"
+	"github.com/holdfast-io/holdfast/internal/testseed"
 )
 
 // randomTopics is how many are compared; HOLDFAST_TEST_TOPICS has another number.
@@ -36,7 +37,7 @@ func TestReader_GivesWhatOthersGive(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	kafkaread.Compare(t, kafkaread.Brokers{Servers: c.ListenAddrs(), Compact: c.Compact}, topics, rand.Uint64(), map[string]kafkaread.Open{"fetch": open})
+	kafkaread.Compare(t, kafkaread.Brokers{Servers: c.ListenAddrs(), Compact: c.Compact}, topics, testseed.First(), map[string]kafkaread.Open{"fetch": open})
 }
 
 // open returns a reader with limits of its own each time.

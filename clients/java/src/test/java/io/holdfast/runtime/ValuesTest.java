@@ -86,7 +86,7 @@ class ValuesTest {
 
     @Test
     void whatCannotBeCopiedIsReported() throws Exception {
-        Random random = new Random();
+        Random random = new Random(1);
         assertSame(random, copy(new Holder(random)).content);
         Warned.of("java.util.Random cannot be copied");
     }
