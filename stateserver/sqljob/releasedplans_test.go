@@ -62,7 +62,8 @@ func TestReleasedPlans_ContinueWithAnotherLogin(t *testing.T) {
 		case needsLaterNodes(script.Plan):
 			t.Errorf("%s needs later nodes than those that run it", job.Script)
 		}
-		if r.Text = strings.Replace(job.Script, "agg(DISTINCT ", "agg(", 1); r.Text == job.Script {
+		r.Text = strings.Replace(job.Script, "agg(DISTINCT ", "agg(", 1)
+		if r.Text == job.Script {
 			continue
 		}
 		if script, err := compileFitting(t.Context(), r, released.fitting()); err == nil && continues(script.Plan, released.plan) {
