@@ -342,7 +342,8 @@ func changesOf(n job.Node, event job.Event, strict bool) (changed []job.Node) {
 		add(n.Calendar == "month", func(n *job.Node) { n.Calendar = "quarter" })
 		add(n.Gap > 0, func(n *job.Node) { n.Gap *= 2 })
 		add(n.Count > 0, func(n *job.Node) { n.Count++ })
-		add(n.Aggregate == "min", func(n *job.Node) { n.Aggregate = "max" })
+		// With a late output, the Java interpreter computes all of these from one accumulator of its own, which fits both versions.
+		add(n.Aggregate == "min" && !n.LateOutput, func(n *job.Node) { n.Aggregate = "max" })
 		add(n.Aggregate == "count" && !n.LateOutput, func(n *job.Node) { n.Aggregate = "sum" })
 		return changed
 	}
