@@ -20,7 +20,7 @@ import (
 const countable = true
 
 // childVariable is the environment variable that marks a test binary as the child process whose instructions are counted.
-const childVariable = "HOLDFAST_TEST_INSTRUCTIONS"
+const childVariable = "HOLDFAST_TEST_COUNTED_CHILD"
 
 // childEnv is the environment of the child process. It turns off everything that makes instruction counts vary. Garbage collection,
 // preemption and heap sampling differ between runs. CPU features differ between processors, and select different code for copying
