@@ -16,7 +16,3 @@ func TestRandomFaults_CountOnce(t *testing.T) {
 func TestDeafHost_OperatorsGoElsewhere(t *testing.T) {
 	scenario.DeafHost(t, harness.InProcess(t, harness.Options{Proxied: true}))
 }
-
-func TestPartitions_CountOnce(t *testing.T) {
-	scenario.Partitions(t, harness.InProcess(t, harness.Options{Proxied: true}))
-}

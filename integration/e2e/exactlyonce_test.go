@@ -29,6 +29,7 @@ func TestSink_ExactlyOnceThroughKills(t *testing.T) {
 		{"rocksdb with a directory", "rocksdb", true, 0, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
 			k := kafka.Shared(t)
 			c := harness.Processes(t, harness.Options{})
 			cfg := harness.FlusherConfig{StateBackend: tc.backend, InlineThreshold: tc.inline, Slots: tc.slots, Partitions: 2 * tc.slots}

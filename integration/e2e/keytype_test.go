@@ -24,7 +24,10 @@ func TestKeyType_Changes(t *testing.T) {
 		backend     string
 		parallelism int
 	}{{"memory", 1}, {"rocksdb", 1}, {"memory", 2}, {"rocksdb", 2}} {
-		t.Run(fmt.Sprint(c.backend, c.parallelism), func(t *testing.T) { keyTypeChanges(t, c.backend, c.parallelism) })
+		t.Run(fmt.Sprint(c.backend, c.parallelism), func(t *testing.T) {
+			t.Parallel()
+			keyTypeChanges(t, c.backend, c.parallelism)
+		})
 	}
 }
 

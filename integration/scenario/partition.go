@@ -24,10 +24,8 @@ type partition struct {
 func theLeader(leader int, _ []int) int { return leader }
 func theFirst(_ int, others []int) int  { return others[0] }
 
-// maxTerms is more than a partition and its end cost, on a busy machine too. Nodes in
-// process have timeouts so short that every time at which the process stands still
-// may cost one more (raftstore's DESIGN.md). Without pre-vote a node that is cut off
-// would raise the term with most of its election timeouts.
+// maxTerms is more than a partition and its end cost, on a busy machine too.
+// Without pre-vote a node that is cut off would raise the term with most of its election timeouts.
 const maxTerms = 4
 
 func partitions() []partition {
@@ -107,11 +105,10 @@ type partitioned struct {
 	flushers []*harness.Flusher
 	feed     *harness.Feed
 	stop     func()
-	stalls   *harness.Stalls
 }
 
 func newPartitioned(t *testing.T, c *harness.Cluster) *partitioned {
-	p := &partitioned{t: t, c: c, feed: harness.NewFeed(t, 1, 20), stalls: harness.WatchStalls(t, c.ElectionTimeout/2)}
+	p := &partitioned{t: t, c: c, feed: harness.NewFeed(t, 1, 20)}
 	for i := range c.Size() {
 		cfg := harness.FlusherConfig{Job: fmt.Sprintf("on-n%d", i+1), Pause: 2 * slowTraffic, Window: 8, Addresses: func(int) []string { return c.Addresses(i) }}
 		if i%2 == 0 {
@@ -132,7 +129,7 @@ func (p *partitioned) under(x partition) {
 	t, c := p.t, p.c
 	t.Helper()
 	p.goHome()
-	before, stalls := c.Leader(), p.stalls.Count()
+	before := c.Leader()
 	others := c.Followers()
 	var marks []*harness.Mark
 	for _, f := range p.flushers {
@@ -164,15 +161,10 @@ func (p *partitioned) under(x partition) {
 	after := c.Leader()
 	p.acked(20)
 	p.feed.CheckCheckpoint(c, "counter", nil, c.ReadCheckpoint("counter", c.Completed("counter")))
-	stalls = p.stalls.Count() - stalls
-	t.Logf("%s: gaps of the operators %s; term %d before, %d during, %d after; the test stood still %d times",
-		x.name, Distribution(gaps), before.Term, during.Term, after.Term, stalls)
-	allowed := uint64(maxTerms)
-	if c.Pid(0) == 0 {
-		allowed += stalls
-	}
-	if grown := after.Term - before.Term; grown > allowed {
-		t.Errorf("%s: %d terms, at most %d were needed", x.name, grown, allowed)
+	t.Logf("%s: gaps of the operators %s; term %d before, %d during, %d after",
+		x.name, Distribution(gaps), before.Term, during.Term, after.Term)
+	if grown := after.Term - before.Term; grown > maxTerms {
+		t.Errorf("%s: %d terms, at most %d were needed", x.name, grown, maxTerms)
 	}
 }
 

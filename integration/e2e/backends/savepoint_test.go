@@ -3,6 +3,7 @@
 package backends_test
 
 import (
+	"sync"
 	"testing"
 	"time"
 
@@ -38,9 +39,13 @@ func otherPairs() (out [][2]string) {
 func TestBackends_SavepointMovedAway(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	c := harness.Processes(t, harness.Options{Program: harness.CustomBuild})
+	var running sync.WaitGroup
 	for _, backend := range allBackends {
-		t.Run(backend, func(t *testing.T) { scenario.SavepointMovedAway(t, c.For(t), backend) })
+		running.Go(func() {
+			t.Run(backend, func(t *testing.T) { scenario.SavepointMovedAway(t, c.For(t), backend) })
+		})
 	}
+	running.Wait()
 	c.VerifyReplicas()
 }
 

@@ -106,6 +106,7 @@ func TestExpect_DuplicatesOnlyWithAtLeastOnce(t *testing.T) {
 	const kills, each = 3, 100
 	for _, guarantee := range guarantees() {
 		t.Run(guarantee, func(t *testing.T) {
+			t.Parallel()
 			x, stop := crashes(t, "memory", func(x *chaos.Crashes) { x.Job.Guarantee, x.Job.Interval = guarantee, time.Hour })
 			stop()
 			x.Trigger()
