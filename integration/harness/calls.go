@@ -53,7 +53,7 @@ func (c *Cluster) Anywhere(what string, f func(ctx context.Context, conn *grpc.C
 	var last error
 	Until(c.t, what, func() error {
 		err := errors.New("no node runs")
-		for _, i := range c.RunningNodes() {
+		for _, i := range c.awakeNodes() {
 			if c.isDeaf(i) {
 				continue // it would wait for a leader
 			}
@@ -338,7 +338,7 @@ func (c *Cluster) State(ref StateRef) map[string][]byte {
 	c.t.Helper()
 	var out map[string][]byte
 	err := c.Anywhere("the state "+ref.State, func(context.Context, *grpc.ClientConn) (err error) {
-		for _, i := range c.RunningNodes() {
+		for _, i := range c.awakeNodes() {
 			if out, err = c.Scan(i, ref, 0); err == nil {
 				return nil
 			}
@@ -356,7 +356,7 @@ func (c *Cluster) ReadCounts(ref StateRef) (map[string]int64, error) {
 	c.t.Helper()
 	out := map[string]int64{}
 	var last error
-	for _, i := range c.RunningNodes() {
+	for _, i := range c.awakeNodes() {
 		all, err := c.Scan(i, ref, 0)
 		last = err
 		if err != nil {

@@ -82,6 +82,9 @@ type members struct {
 	// security is nil without TLS.
 	security *Security
 
+	// frozen has the indexes of the nodes that Freeze has stopped as its keys.
+	frozen sync.Map
+
 	// mu guards what follows, and nodes, which grows.
 	mu      sync.Mutex
 	running []bool
@@ -253,6 +256,7 @@ func (c *Cluster) RunningNodes() []int {
 }
 
 func (c *Cluster) setRunning(i int, r bool) {
+	c.frozen.Delete(i)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.running[i] = r
@@ -511,7 +515,24 @@ func (c *Cluster) NodeIndex(id string) int {
 }
 
 // Freeze stops a node with SIGSTOP; false where nodes cannot be stopped.
-func (c *Cluster) Freeze(i int) bool { return c.Backend.Freeze(c.nodes[i]) }
+func (c *Cluster) Freeze(i int) bool {
+	if !c.Backend.Freeze(c.nodes[i]) {
+		return false
+	}
+	c.frozen.Store(i, true)
+	return true
+}
 
 // Thaw continues a node that was stopped.
-func (c *Cluster) Thaw(i int) { c.Backend.Thaw(c.nodes[i]) }
+func (c *Cluster) Thaw(i int) {
+	c.Backend.Thaw(c.nodes[i])
+	c.frozen.Delete(i)
+}
+
+// awakeNodes returns the running nodes that are not frozen. A call to a frozen node would only wait for its deadline.
+func (c *Cluster) awakeNodes() []int {
+	return slices.DeleteFunc(c.RunningNodes(), func(i int) bool {
+		_, frozen := c.frozen.Load(i)
+		return frozen
+	})
+}
