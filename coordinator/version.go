@@ -16,7 +16,7 @@ const FirstVersion uint32 = 1
 // MaxVersion.
 const (
 	MinVersion uint32 = 1
-	MaxVersion uint32 = 13
+	MaxVersion uint32 = 14
 )
 
 // ErrClusterVersion says that a node does not support the cluster's version.

@@ -107,4 +107,10 @@ const (
 	ReachedDataTime Feature = 13 // a chain that is split keeps the data time that had reached each operator
 	LargePlans      Feature = 13 // a SQL job may have more operators, states and tables than a program
 	Lanes           Feature = 13 // final() keeps the results of each key in order
+
+	Failover Feature = 14 // work leaves a node that is silent, or that cannot use a disk or a service
+
+	RestoredCopies Feature = 14 // a copy of a job's checkpoint can be restored while that job's record exists
+
+	WaitingJoins Feature = 14 // a table join can wait for its table
 )
