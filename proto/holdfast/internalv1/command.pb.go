@@ -26,6 +26,9 @@ const (
 // and state TTL. Apply never reads a clock. Field numbers are only ever added.
 type Command struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cluster's clock when the leader accepted the command, in ms. Unlike the other times, it can be compared with that
+	// of any other entry. From cluster version 14 on.
+	ClockMs int64 `protobuf:"varint,200,opt,name=clock_ms,json=clockMs,proto3" json:"clock_ms,omitempty"`
 	// Types that are valid to be assigned to Command:
 	//
 	//	*Command_Flush
@@ -101,6 +104,13 @@ func (x *Command) ProtoReflect() protoreflect.Message {
 // Deprecated: Use Command.ProtoReflect.Descriptor instead.
 func (*Command) Descriptor() ([]byte, []int) {
 	return file_holdfast_internal_v1_command_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *Command) GetClockMs() int64 {
+	if x != nil {
+		return x.ClockMs
+	}
+	return 0
 }
 
 func (x *Command) GetCommand() isCommand_Command {
@@ -3743,6 +3753,9 @@ type Restore struct {
 	Positions      []*RestorePositions `protobuf:"bytes,4,rep,name=positions,proto3" json:"positions,omitempty"`
 	// For a checkpoint, the job whose directory contains it. Empty for a savepoint.
 	OwnerJobId string `protobuf:"bytes,5,opt,name=owner_job_id,json=ownerJobId,proto3" json:"owner_job_id,omitempty"`
+	// The checkpoint is a copy outside the directory of that job, so the job does not delete it. From cluster version 14
+	// on.
+	Copied bool `protobuf:"varint,185,opt,name=copied,proto3" json:"copied,omitempty"`
 	// The job that wrote the snapshot, and that job's cluster.
 	JobId     string `protobuf:"bytes,6,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	ClusterId string `protobuf:"bytes,7,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
@@ -3825,6 +3838,13 @@ func (x *Restore) GetOwnerJobId() string {
 		return x.OwnerJobId
 	}
 	return ""
+}
+
+func (x *Restore) GetCopied() bool {
+	if x != nil {
+		return x.Copied
+	}
+	return false
 }
 
 func (x *Restore) GetJobId() string {
@@ -5129,8 +5149,9 @@ var File_holdfast_internal_v1_command_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\n" +
-	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/quota.proto\"\x9d\x16\n" +
-	"\aCommand\x123\n" +
+	"\"holdfast/internal/v1/command.proto\x12\x14holdfast.internal.v1\x1a\x18holdfast/v1/access.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/quota.proto\"\xb9\x16\n" +
+	"\aCommand\x12\x1a\n" +
+	"\bclock_ms\x18\xc8\x01 \x01(\x03R\aclockMs\x123\n" +
 	"\x05flush\x18\x01 \x01(\v2\x1b.holdfast.internal.v1.FlushH\x00R\x05flush\x123\n" +
 	"\x05ready\x18\x02 \x01(\v2\x1b.holdfast.internal.v1.ReadyH\x00R\x05ready\x126\n" +
 	"\x06finish\x18\x03 \x01(\v2\x1c.holdfast.internal.v1.FinishH\x00R\x06finish\x126\n" +
@@ -5469,14 +5490,15 @@ const file_holdfast_internal_v1_command_proto_rawDesc = "" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\n" +
 	"request_id\x18\x02 \x01(\tR\trequestId\x12\x17\n" +
-	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\x87\x05\n" +
+	"\atime_ms\x18\x03 \x01(\x03R\x06timeMs\"\xa0\x05\n" +
 	"\aRestore\x12,\n" +
 	"\x04from\x18\x01 \x01(\v2\x18.holdfast.v1.RestoreFromR\x04from\x12'\n" +
 	"\x0fmetadata_sha256\x18\x02 \x01(\fR\x0emetadataSha256\x12#\n" +
 	"\rcheckpoint_id\x18\x03 \x01(\x04R\fcheckpointId\x12D\n" +
 	"\tpositions\x18\x04 \x03(\v2&.holdfast.internal.v1.RestorePositionsR\tpositions\x12 \n" +
 	"\fowner_job_id\x18\x05 \x01(\tR\n" +
-	"ownerJobId\x12\x15\n" +
+	"ownerJobId\x12\x17\n" +
+	"\x06copied\x18\xb9\x01 \x01(\bR\x06copied\x12\x15\n" +
 	"\x06job_id\x18\x06 \x01(\tR\x05jobId\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\a \x01(\tR\tclusterId\x12/\n" +

@@ -22,6 +22,59 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// Verdict says why a node cannot use a resource.
+type Verdict int32
+
+const (
+	// The leader does not know yet.
+	Verdict_VERDICT_UNSPECIFIED Verdict = 0
+	// Another node can use the resource.
+	Verdict_VERDICT_NODE Verdict = 1
+	// No node can use the resource.
+	Verdict_VERDICT_SERVICE Verdict = 2
+)
+
+// Enum value maps for Verdict.
+var (
+	Verdict_name = map[int32]string{
+		0: "VERDICT_UNSPECIFIED",
+		1: "VERDICT_NODE",
+		2: "VERDICT_SERVICE",
+	}
+	Verdict_value = map[string]int32{
+		"VERDICT_UNSPECIFIED": 0,
+		"VERDICT_NODE":        1,
+		"VERDICT_SERVICE":     2,
+	}
+)
+
+func (x Verdict) Enum() *Verdict {
+	p := new(Verdict)
+	*p = x
+	return p
+}
+
+func (x Verdict) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (Verdict) Descriptor() protoreflect.EnumDescriptor {
+	return file_holdfast_internal_v1_peer_proto_enumTypes[0].Descriptor()
+}
+
+func (Verdict) Type() protoreflect.EnumType {
+	return &file_holdfast_internal_v1_peer_proto_enumTypes[0]
+}
+
+func (x Verdict) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use Verdict.Descriptor instead.
+func (Verdict) EnumDescriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{0}
+}
+
 type CopyHistoryRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Only frames after this time are wanted.
@@ -620,9 +673,11 @@ type ExchangeWatermark struct {
 	// As in Watermark.
 	JoinDataTimeMs *int64 `protobuf:"zigzag64,8,opt,name=join_data_time_ms,json=joinDataTimeMs,proto3,oneof" json:"join_data_time_ms,omitempty"`
 	// Set at the end of time if a drain has caused it, and a later run continues the sender's input.
-	Drained       bool `protobuf:"varint,9,opt,name=drained,proto3" json:"drained,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Drained bool `protobuf:"varint,9,opt,name=drained,proto3" json:"drained,omitempty"`
+	// Only on the way to the table of a join that waits: the oldest checkpoint that the sender does not cover yet, or 0.
+	UncoveredCheckpointId uint64 `protobuf:"varint,10,opt,name=uncovered_checkpoint_id,json=uncoveredCheckpointId,proto3" json:"uncovered_checkpoint_id,omitempty"`
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *ExchangeWatermark) Reset() {
@@ -716,6 +771,13 @@ func (x *ExchangeWatermark) GetDrained() bool {
 		return x.Drained
 	}
 	return false
+}
+
+func (x *ExchangeWatermark) GetUncoveredCheckpointId() uint64 {
+	if x != nil {
+		return x.UncoveredCheckpointId
+	}
+	return 0
 }
 
 type ExchangeRecords struct {
@@ -986,7 +1048,13 @@ type ReportStreamsRequest struct {
 	// Set while the memory budget of the node is nearly used up.
 	MemoryWarning *MemoryWarning `protobuf:"bytes,70,opt,name=memory_warning,json=memoryWarning,proto3" json:"memory_warning,omitempty"`
 	// The lags of the subtasks that run on this node, or ran here last.
-	Lags          []*SubtaskLag `protobuf:"bytes,80,rep,name=lags,proto3" json:"lags,omitempty"`
+	Lags []*SubtaskLag `protobuf:"bytes,80,rep,name=lags,proto3" json:"lags,omitempty"`
+	// How long the node may be silent before its work moves. It is longer than usual after a stall.
+	FailoverTimeoutMs uint64 `protobuf:"varint,90,opt,name=failover_timeout_ms,json=failoverTimeoutMs,proto3" json:"failover_timeout_ms,omitempty"`
+	// The results of the node's current probes.
+	Probes []*ProbeResult `protobuf:"bytes,91,rep,name=probes,proto3" json:"probes,omitempty"`
+	// As in Member.
+	Problems      []*v1.NodeProblem `protobuf:"bytes,92,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1098,6 +1166,170 @@ func (x *ReportStreamsRequest) GetLags() []*SubtaskLag {
 	return nil
 }
 
+func (x *ReportStreamsRequest) GetFailoverTimeoutMs() uint64 {
+	if x != nil {
+		return x.FailoverTimeoutMs
+	}
+	return 0
+}
+
+func (x *ReportStreamsRequest) GetProbes() []*ProbeResult {
+	if x != nil {
+		return x.Probes
+	}
+	return nil
+}
+
+func (x *ReportStreamsRequest) GetProblems() []*v1.NodeProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// ProbeResult says whether a node can use a resource (docs/internals/failover.md).
+type ProbeResult struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// A name that means the same on every node.
+	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	Failing  bool   `protobuf:"varint,2,opt,name=failing,proto3" json:"failing,omitempty"`
+	// The number of probes in a row with this result.
+	Count uint32 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`
+	// Set from the verdict NODE until a probe succeeds, or until the verdict SERVICE.
+	AtFault bool `protobuf:"varint,4,opt,name=at_fault,json=atFault,proto3" json:"at_fault,omitempty"`
+	// For a failing resource: the jobs that use it, and a description for users.
+	JobIds        []string `protobuf:"bytes,5,rep,name=job_ids,json=jobIds,proto3" json:"job_ids,omitempty"`
+	Message       string   `protobuf:"bytes,6,opt,name=message,proto3" json:"message,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ProbeResult) Reset() {
+	*x = ProbeResult{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ProbeResult) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ProbeResult) ProtoMessage() {}
+
+func (x *ProbeResult) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ProbeResult.ProtoReflect.Descriptor instead.
+func (*ProbeResult) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ProbeResult) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *ProbeResult) GetFailing() bool {
+	if x != nil {
+		return x.Failing
+	}
+	return false
+}
+
+func (x *ProbeResult) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *ProbeResult) GetAtFault() bool {
+	if x != nil {
+		return x.AtFault
+	}
+	return false
+}
+
+func (x *ProbeResult) GetJobIds() []string {
+	if x != nil {
+		return x.JobIds
+	}
+	return nil
+}
+
+func (x *ProbeResult) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+// Suspect is a resource that fails for some node. The node that receives it probes the resource too.
+type Suspect struct {
+	state    protoimpl.MessageState `protogen:"open.v1"`
+	Resource string                 `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	// Set only for a node whose own probes of the resource fail.
+	Verdict       Verdict `protobuf:"varint,2,opt,name=verdict,proto3,enum=holdfast.internal.v1.Verdict" json:"verdict,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Suspect) Reset() {
+	*x = Suspect{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Suspect) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Suspect) ProtoMessage() {}
+
+func (x *Suspect) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Suspect.ProtoReflect.Descriptor instead.
+func (*Suspect) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *Suspect) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *Suspect) GetVerdict() Verdict {
+	if x != nil {
+		return x.Verdict
+	}
+	return Verdict_VERDICT_UNSPECIFIED
+}
+
 // The records that a subtask of a source has yet to process.
 type SubtaskLag struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
@@ -1111,7 +1343,7 @@ type SubtaskLag struct {
 
 func (x *SubtaskLag) Reset() {
 	*x = SubtaskLag{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1355,7 @@ func (x *SubtaskLag) String() string {
 func (*SubtaskLag) ProtoMessage() {}
 
 func (x *SubtaskLag) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[16]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1368,7 @@ func (x *SubtaskLag) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskLag.ProtoReflect.Descriptor instead.
 func (*SubtaskLag) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *SubtaskLag) GetSubtaskId() uint64 {
@@ -1174,7 +1406,7 @@ type RecordInHand struct {
 
 func (x *RecordInHand) Reset() {
 	*x = RecordInHand{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1186,7 +1418,7 @@ func (x *RecordInHand) String() string {
 func (*RecordInHand) ProtoMessage() {}
 
 func (x *RecordInHand) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[17]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1199,7 +1431,7 @@ func (x *RecordInHand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordInHand.ProtoReflect.Descriptor instead.
 func (*RecordInHand) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RecordInHand) GetSessionId() string {
@@ -1275,7 +1507,7 @@ type OperatorStream struct {
 
 func (x *OperatorStream) Reset() {
 	*x = OperatorStream{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1287,7 +1519,7 @@ func (x *OperatorStream) String() string {
 func (*OperatorStream) ProtoMessage() {}
 
 func (x *OperatorStream) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[18]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1300,7 +1532,7 @@ func (x *OperatorStream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorStream.ProtoReflect.Descriptor instead.
 func (*OperatorStream) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *OperatorStream) GetSessionId() string {
@@ -1463,7 +1695,7 @@ type StreamTransfer struct {
 
 func (x *StreamTransfer) Reset() {
 	*x = StreamTransfer{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1707,7 @@ func (x *StreamTransfer) String() string {
 func (*StreamTransfer) ProtoMessage() {}
 
 func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[19]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1720,7 @@ func (x *StreamTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamTransfer.ProtoReflect.Descriptor instead.
 func (*StreamTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *StreamTransfer) GetFencingToken() uint64 {
@@ -1524,7 +1756,7 @@ type StreamAlignment struct {
 
 func (x *StreamAlignment) Reset() {
 	*x = StreamAlignment{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1536,7 +1768,7 @@ func (x *StreamAlignment) String() string {
 func (*StreamAlignment) ProtoMessage() {}
 
 func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[20]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1549,7 +1781,7 @@ func (x *StreamAlignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAlignment.ProtoReflect.Descriptor instead.
 func (*StreamAlignment) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StreamAlignment) GetGroup() string {
@@ -1579,7 +1811,7 @@ type SlowestSource struct {
 
 func (x *SlowestSource) Reset() {
 	*x = SlowestSource{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1591,7 +1823,7 @@ func (x *SlowestSource) String() string {
 func (*SlowestSource) ProtoMessage() {}
 
 func (x *SlowestSource) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[21]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1604,7 +1836,7 @@ func (x *SlowestSource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SlowestSource.ProtoReflect.Descriptor instead.
 func (*SlowestSource) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *SlowestSource) GetSessionId() string {
@@ -1633,7 +1865,7 @@ type StreamFlow struct {
 
 func (x *StreamFlow) Reset() {
 	*x = StreamFlow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1645,7 +1877,7 @@ func (x *StreamFlow) String() string {
 func (*StreamFlow) ProtoMessage() {}
 
 func (x *StreamFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[22]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1658,7 +1890,7 @@ func (x *StreamFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamFlow.ProtoReflect.Descriptor instead.
 func (*StreamFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *StreamFlow) GetSubtaskId() uint64 {
@@ -1694,14 +1926,16 @@ type ReportStreamsResponse struct {
 	// Streams of the node that belong to agents. The node repeats them in its reports, for the next leader.
 	Agents []*StreamAgent `protobuf:"bytes,60,rep,name=agents,proto3" json:"agents,omitempty"`
 	// The lags of the report that another node has replaced with newer ones. The node forgets them.
-	OutdatedLags  []*SubtaskLag `protobuf:"bytes,80,rep,name=outdated_lags,json=outdatedLags,proto3" json:"outdated_lags,omitempty"`
+	OutdatedLags []*SubtaskLag `protobuf:"bytes,80,rep,name=outdated_lags,json=outdatedLags,proto3" json:"outdated_lags,omitempty"`
+	// The resources that the node should probe.
+	Suspects      []*Suspect `protobuf:"bytes,90,rep,name=suspects,proto3" json:"suspects,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReportStreamsResponse) Reset() {
 	*x = ReportStreamsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1713,7 +1947,7 @@ func (x *ReportStreamsResponse) String() string {
 func (*ReportStreamsResponse) ProtoMessage() {}
 
 func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[23]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1726,7 +1960,7 @@ func (x *ReportStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ReportStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReportStreamsResponse) GetAppliedIndex() uint64 {
@@ -1764,6 +1998,13 @@ func (x *ReportStreamsResponse) GetOutdatedLags() []*SubtaskLag {
 	return nil
 }
 
+func (x *ReportStreamsResponse) GetSuspects() []*Suspect {
+	if x != nil {
+		return x.Suspects
+	}
+	return nil
+}
+
 type StreamAgent struct {
 	state     protoimpl.MessageState `protogen:"open.v1"`
 	SessionId string                 `protobuf:"bytes,1,opt,name=session_id,json=sessionId,proto3" json:"session_id,omitempty"`
@@ -1775,7 +2016,7 @@ type StreamAgent struct {
 
 func (x *StreamAgent) Reset() {
 	*x = StreamAgent{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1787,7 +2028,7 @@ func (x *StreamAgent) String() string {
 func (*StreamAgent) ProtoMessage() {}
 
 func (x *StreamAgent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[24]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1800,7 +2041,7 @@ func (x *StreamAgent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamAgent.ProtoReflect.Descriptor instead.
 func (*StreamAgent) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StreamAgent) GetSessionId() string {
@@ -1828,7 +2069,7 @@ type StreamMove struct {
 
 func (x *StreamMove) Reset() {
 	*x = StreamMove{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +2081,7 @@ func (x *StreamMove) String() string {
 func (*StreamMove) ProtoMessage() {}
 
 func (x *StreamMove) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[25]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +2094,7 @@ func (x *StreamMove) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamMove.ProtoReflect.Descriptor instead.
 func (*StreamMove) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StreamMove) GetSessionId() string {
@@ -1879,7 +2120,7 @@ type StateHashRequest struct {
 
 func (x *StateHashRequest) Reset() {
 	*x = StateHashRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1891,7 +2132,7 @@ func (x *StateHashRequest) String() string {
 func (*StateHashRequest) ProtoMessage() {}
 
 func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[26]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1904,7 +2145,7 @@ func (x *StateHashRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashRequest.ProtoReflect.Descriptor instead.
 func (*StateHashRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StateHashRequest) GetIndex() uint64 {
@@ -1924,7 +2165,7 @@ type StateHashResponse struct {
 
 func (x *StateHashResponse) Reset() {
 	*x = StateHashResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1936,7 +2177,7 @@ func (x *StateHashResponse) String() string {
 func (*StateHashResponse) ProtoMessage() {}
 
 func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[27]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1949,7 +2190,7 @@ func (x *StateHashResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHashResponse.ProtoReflect.Descriptor instead.
 func (*StateHashResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *StateHashResponse) GetHash() string {
@@ -1976,7 +2217,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1988,7 +2229,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[28]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2001,7 +2242,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ReadIndexRequest) GetNodeId() string {
@@ -2022,7 +2263,7 @@ type ReadIndexResponse struct {
 
 func (x *ReadIndexResponse) Reset() {
 	*x = ReadIndexResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2034,7 +2275,7 @@ func (x *ReadIndexResponse) String() string {
 func (*ReadIndexResponse) ProtoMessage() {}
 
 func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[29]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2047,7 +2288,7 @@ func (x *ReadIndexResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexResponse.ProtoReflect.Descriptor instead.
 func (*ReadIndexResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ReadIndexResponse) GetIndex() uint64 {
@@ -2089,7 +2330,7 @@ type ReadStateRequest struct {
 
 func (x *ReadStateRequest) Reset() {
 	*x = ReadStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2101,7 +2342,7 @@ func (x *ReadStateRequest) String() string {
 func (*ReadStateRequest) ProtoMessage() {}
 
 func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[30]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2114,7 +2355,7 @@ func (x *ReadStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateRequest.ProtoReflect.Descriptor instead.
 func (*ReadStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ReadStateRequest) GetSubtaskId() uint64 {
@@ -2200,7 +2441,7 @@ type StatePage struct {
 
 func (x *StatePage) Reset() {
 	*x = StatePage{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2212,7 +2453,7 @@ func (x *StatePage) String() string {
 func (*StatePage) ProtoMessage() {}
 
 func (x *StatePage) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[31]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2225,7 +2466,7 @@ func (x *StatePage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatePage.ProtoReflect.Descriptor instead.
 func (*StatePage) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *StatePage) GetKeyGroup() uint32 {
@@ -2272,7 +2513,7 @@ type ReadStateResponse struct {
 
 func (x *ReadStateResponse) Reset() {
 	*x = ReadStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2284,7 +2525,7 @@ func (x *ReadStateResponse) String() string {
 func (*ReadStateResponse) ProtoMessage() {}
 
 func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[32]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2297,7 +2538,7 @@ func (x *ReadStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadStateResponse.ProtoReflect.Descriptor instead.
 func (*ReadStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ReadStateResponse) GetRows() []*StateRow {
@@ -2347,7 +2588,7 @@ type StateRow struct {
 
 func (x *StateRow) Reset() {
 	*x = StateRow{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2359,7 +2600,7 @@ func (x *StateRow) String() string {
 func (*StateRow) ProtoMessage() {}
 
 func (x *StateRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[33]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2372,7 +2613,7 @@ func (x *StateRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateRow.ProtoReflect.Descriptor instead.
 func (*StateRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *StateRow) GetKeyGroup() uint32 {
@@ -2414,7 +2655,7 @@ type CheckDirectoryRequest struct {
 
 func (x *CheckDirectoryRequest) Reset() {
 	*x = CheckDirectoryRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2426,7 +2667,7 @@ func (x *CheckDirectoryRequest) String() string {
 func (*CheckDirectoryRequest) ProtoMessage() {}
 
 func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[34]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2439,7 +2680,7 @@ func (x *CheckDirectoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryRequest.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *CheckDirectoryRequest) GetUrl() string {
@@ -2470,7 +2711,7 @@ type CheckDirectoryResponse struct {
 
 func (x *CheckDirectoryResponse) Reset() {
 	*x = CheckDirectoryResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2482,7 +2723,7 @@ func (x *CheckDirectoryResponse) String() string {
 func (*CheckDirectoryResponse) ProtoMessage() {}
 
 func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[35]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2495,7 +2736,7 @@ func (x *CheckDirectoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckDirectoryResponse.ProtoReflect.Descriptor instead.
 func (*CheckDirectoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *CheckDirectoryResponse) GetProblem() string {
@@ -2530,7 +2771,7 @@ type FindOffsetsRequest struct {
 
 func (x *FindOffsetsRequest) Reset() {
 	*x = FindOffsetsRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2542,7 +2783,7 @@ func (x *FindOffsetsRequest) String() string {
 func (*FindOffsetsRequest) ProtoMessage() {}
 
 func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[36]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2555,7 +2796,7 @@ func (x *FindOffsetsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsRequest.ProtoReflect.Descriptor instead.
 func (*FindOffsetsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *FindOffsetsRequest) GetJobId() string {
@@ -2591,7 +2832,7 @@ type FindOffsetsResponse struct {
 
 func (x *FindOffsetsResponse) Reset() {
 	*x = FindOffsetsResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2603,7 +2844,7 @@ func (x *FindOffsetsResponse) String() string {
 func (*FindOffsetsResponse) ProtoMessage() {}
 
 func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[37]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2616,7 +2857,7 @@ func (x *FindOffsetsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindOffsetsResponse.ProtoReflect.Descriptor instead.
 func (*FindOffsetsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *FindOffsetsResponse) GetAbsent() bool {
@@ -2650,7 +2891,7 @@ type InspectRequest struct {
 
 func (x *InspectRequest) Reset() {
 	*x = InspectRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2662,7 +2903,7 @@ func (x *InspectRequest) String() string {
 func (*InspectRequest) ProtoMessage() {}
 
 func (x *InspectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[38]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2675,7 +2916,7 @@ func (x *InspectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectRequest.ProtoReflect.Descriptor instead.
 func (*InspectRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *InspectRequest) GetJobId() string {
@@ -2764,7 +3005,7 @@ type InspectResponse struct {
 
 func (x *InspectResponse) Reset() {
 	*x = InspectResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2776,7 +3017,7 @@ func (x *InspectResponse) String() string {
 func (*InspectResponse) ProtoMessage() {}
 
 func (x *InspectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[39]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2789,7 +3030,7 @@ func (x *InspectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InspectResponse.ProtoReflect.Descriptor instead.
 func (*InspectResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *InspectResponse) GetMetrics() []*v1.JobMetric {
@@ -2846,7 +3087,7 @@ type MemoryWarning struct {
 
 func (x *MemoryWarning) Reset() {
 	*x = MemoryWarning{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2858,7 +3099,7 @@ func (x *MemoryWarning) String() string {
 func (*MemoryWarning) ProtoMessage() {}
 
 func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[40]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2871,7 +3112,7 @@ func (x *MemoryWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemoryWarning.ProtoReflect.Descriptor instead.
 func (*MemoryWarning) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *MemoryWarning) GetJobId() string {
@@ -2908,7 +3149,7 @@ type ReadFileRequest struct {
 
 func (x *ReadFileRequest) Reset() {
 	*x = ReadFileRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2920,7 +3161,7 @@ func (x *ReadFileRequest) String() string {
 func (*ReadFileRequest) ProtoMessage() {}
 
 func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[41]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2933,7 +3174,7 @@ func (x *ReadFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileRequest.ProtoReflect.Descriptor instead.
 func (*ReadFileRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ReadFileRequest) GetSha256() []byte {
@@ -2967,7 +3208,7 @@ type ReadFileResponse struct {
 
 func (x *ReadFileResponse) Reset() {
 	*x = ReadFileResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2979,7 +3220,7 @@ func (x *ReadFileResponse) String() string {
 func (*ReadFileResponse) ProtoMessage() {}
 
 func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[42]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2992,7 +3233,7 @@ func (x *ReadFileResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadFileResponse.ProtoReflect.Descriptor instead.
 func (*ReadFileResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ReadFileResponse) GetData() []byte {
@@ -3018,7 +3259,7 @@ type WriteKeyedStateRequest struct {
 
 func (x *WriteKeyedStateRequest) Reset() {
 	*x = WriteKeyedStateRequest{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3271,7 @@ func (x *WriteKeyedStateRequest) String() string {
 func (*WriteKeyedStateRequest) ProtoMessage() {}
 
 func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[43]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3284,7 @@ func (x *WriteKeyedStateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateRequest.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *WriteKeyedStateRequest) GetJobId() string {
@@ -3092,7 +3333,7 @@ type WriteKeyedStateResponse struct {
 
 func (x *WriteKeyedStateResponse) Reset() {
 	*x = WriteKeyedStateResponse{}
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[44]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3104,7 +3345,7 @@ func (x *WriteKeyedStateResponse) String() string {
 func (*WriteKeyedStateResponse) ProtoMessage() {}
 
 func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[44]
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3117,7 +3358,7 @@ func (x *WriteKeyedStateResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WriteKeyedStateResponse.ProtoReflect.Descriptor instead.
 func (*WriteKeyedStateResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *WriteKeyedStateResponse) GetSnapshots() map[string]*v1.StateSnapshot {
@@ -3131,7 +3372,7 @@ var File_holdfast_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/probe.proto\"/\n" +
+	"\x1fholdfast/internal/v1/peer.proto\x12\x14holdfast.internal.v1\x1a\"holdfast/internal/v1/command.proto\x1a\x19holdfast/v1/cluster.proto\x1a\x17holdfast/v1/error.proto\x1a\x15holdfast/v1/job.proto\x1a\x1aholdfast/v1/metadata.proto\x1a\x1aholdfast/v1/operator.proto\x1a\x17holdfast/v1/probe.proto\"/\n" +
 	"\x12CopyHistoryRequest\x12\x19\n" +
 	"\bafter_ms\x18\x01 \x01(\x03R\aafterMs\"e\n" +
 	"\x13CopyHistoryResponse\x12:\n" +
@@ -3164,7 +3405,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x03end\x18\a \x01(\bH\x00R\x03end\x12\x1c\n" +
 	"\bfinished\x18\b \x01(\bH\x00R\bfinished\x12G\n" +
 	"\twatermark\x18\t \x01(\v2'.holdfast.internal.v1.ExchangeWatermarkH\x00R\twatermarkB\t\n" +
-	"\acontent\"\xd4\x02\n" +
+	"\acontent\"\x8c\x03\n" +
 	"\x11ExchangeWatermark\x12\x17\n" +
 	"\atime_ms\x18\x01 \x01(\x12R\x06timeMs\x12\x12\n" +
 	"\x04idle\x18\x02 \x01(\bR\x04idle\x12%\n" +
@@ -3175,7 +3416,9 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x06vacant\x18\x06 \x01(\bR\x06vacant\x12 \n" +
 	"\tnewest_ms\x18\a \x01(\x12H\x01R\bnewestMs\x88\x01\x01\x12.\n" +
 	"\x11join_data_time_ms\x18\b \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01\x12\x18\n" +
-	"\adrained\x18\t \x01(\bR\adrainedB\x0f\n" +
+	"\adrained\x18\t \x01(\bR\adrained\x126\n" +
+	"\x17uncovered_checkpoint_id\x18\n" +
+	" \x01(\x04R\x15uncoveredCheckpointIdB\x0f\n" +
 	"\r_data_time_msB\f\n" +
 	"\n" +
 	"_newest_msB\x14\n" +
@@ -3195,7 +3438,7 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\x04R\x05index\x12;\n" +
 	"\x06result\x18\x03 \x01(\v2#.holdfast.internal.v1.CommandResultR\x06result\x12(\n" +
-	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\"\xa9\x04\n" +
+	"\x05error\x18\x04 \x01(\v2\x12.holdfast.v1.ErrorR\x05error\"\xca\x05\n" +
 	"\x14ReportStreamsRequest\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12>\n" +
 	"\astreams\x18\x02 \x03(\v2$.holdfast.internal.v1.OperatorStreamR\astreams\x12,\n" +
@@ -3207,7 +3450,20 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\ain_hand\x18\b \x03(\v2\".holdfast.internal.v1.RecordInHandR\x06inHand\x12.\n" +
 	"\x13lately_instance_ids\x18< \x03(\tR\x11latelyInstanceIds\x12J\n" +
 	"\x0ememory_warning\x18F \x01(\v2#.holdfast.internal.v1.MemoryWarningR\rmemoryWarning\x124\n" +
-	"\x04lags\x18P \x03(\v2 .holdfast.internal.v1.SubtaskLagR\x04lags\"j\n" +
+	"\x04lags\x18P \x03(\v2 .holdfast.internal.v1.SubtaskLagR\x04lags\x12.\n" +
+	"\x13failover_timeout_ms\x18Z \x01(\x04R\x11failoverTimeoutMs\x129\n" +
+	"\x06probes\x18[ \x03(\v2!.holdfast.internal.v1.ProbeResultR\x06probes\x124\n" +
+	"\bproblems\x18\\ \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\"\xa7\x01\n" +
+	"\vProbeResult\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
+	"\afailing\x18\x02 \x01(\bR\afailing\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\x12\x19\n" +
+	"\bat_fault\x18\x04 \x01(\bR\aatFault\x12\x17\n" +
+	"\ajob_ids\x18\x05 \x03(\tR\x06jobIds\x12\x18\n" +
+	"\amessage\x18\x06 \x01(\tR\amessage\"^\n" +
+	"\aSuspect\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x127\n" +
+	"\averdict\x18\x02 \x01(\x0e2\x1d.holdfast.internal.v1.VerdictR\averdict\"j\n" +
 	"\n" +
 	"SubtaskLag\x12\x1d\n" +
 	"\n" +
@@ -3268,13 +3524,14 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"subtask_id\x18\x01 \x01(\x04R\tsubtaskId\x12#\n" +
 	"\rfencing_token\x18\x02 \x01(\x04R\ffencingToken\x12,\n" +
-	"\x04flow\x18\x03 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xb5\x02\n" +
+	"\x04flow\x18\x03 \x01(\v2\x18.holdfast.v1.SubtaskFlowR\x04flow\"\xf0\x02\n" +
 	"\x15ReportStreamsResponse\x12#\n" +
 	"\rapplied_index\x18\x01 \x01(\x04R\fappliedIndex\x126\n" +
 	"\x05moves\x18\x02 \x03(\v2 .holdfast.internal.v1.StreamMoveR\x05moves\x12=\n" +
 	"\aslowest\x18( \x03(\v2#.holdfast.internal.v1.SlowestSourceR\aslowest\x129\n" +
 	"\x06agents\x18< \x03(\v2!.holdfast.internal.v1.StreamAgentR\x06agents\x12E\n" +
-	"\routdated_lags\x18P \x03(\v2 .holdfast.internal.v1.SubtaskLagR\foutdatedLags\"B\n" +
+	"\routdated_lags\x18P \x03(\v2 .holdfast.internal.v1.SubtaskLagR\foutdatedLags\x129\n" +
+	"\bsuspects\x18Z \x03(\v2\x1d.holdfast.internal.v1.SuspectR\bsuspects\"B\n" +
 	"\vStreamAgent\x12\x1d\n" +
 	"\n" +
 	"session_id\x18\x01 \x01(\tR\tsessionId\x12\x14\n" +
@@ -3379,7 +3636,11 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\tsnapshots\x18\x01 \x03(\v2<.holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntryR\tsnapshots\x1aX\n" +
 	"\x0eSnapshotsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
-	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x012\xb0\v\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x01*I\n" +
+	"\aVerdict\x12\x17\n" +
+	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x10\n" +
+	"\fVERDICT_NODE\x10\x01\x12\x13\n" +
+	"\x0fVERDICT_SERVICE\x10\x022\xb0\v\n" +
 	"\vPeerService\x12Z\n" +
 	"\aPropose\x12$.holdfast.internal.v1.ProposeRequest\x1a%.holdfast.internal.v1.ProposeResponse(\x010\x01\x12h\n" +
 	"\rReportStreams\x12*.holdfast.internal.v1.ReportStreamsRequest\x1a+.holdfast.internal.v1.ReportStreamsResponse\x12\\\n" +
@@ -3409,141 +3670,150 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 	return file_holdfast_internal_v1_peer_proto_rawDescData
 }
 
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 47)
+var file_holdfast_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
-	(*CopyHistoryRequest)(nil),      // 0: holdfast.internal.v1.CopyHistoryRequest
-	(*CopyHistoryResponse)(nil),     // 1: holdfast.internal.v1.CopyHistoryResponse
-	(*HistoryFrame)(nil),            // 2: holdfast.internal.v1.HistoryFrame
-	(*JoinRequest)(nil),             // 3: holdfast.internal.v1.JoinRequest
-	(*JoinResponse)(nil),            // 4: holdfast.internal.v1.JoinResponse
-	(*AddAgentRequest)(nil),         // 5: holdfast.internal.v1.AddAgentRequest
-	(*AddAgentResponse)(nil),        // 6: holdfast.internal.v1.AddAgentResponse
-	(*RemoveAgentRequest)(nil),      // 7: holdfast.internal.v1.RemoveAgentRequest
-	(*RemoveAgentResponse)(nil),     // 8: holdfast.internal.v1.RemoveAgentResponse
-	(*ExchangeFrame)(nil),           // 9: holdfast.internal.v1.ExchangeFrame
-	(*ExchangeWatermark)(nil),       // 10: holdfast.internal.v1.ExchangeWatermark
-	(*ExchangeRecords)(nil),         // 11: holdfast.internal.v1.ExchangeRecords
-	(*ExchangeAnswer)(nil),          // 12: holdfast.internal.v1.ExchangeAnswer
-	(*ProposeRequest)(nil),          // 13: holdfast.internal.v1.ProposeRequest
-	(*ProposeResponse)(nil),         // 14: holdfast.internal.v1.ProposeResponse
-	(*ReportStreamsRequest)(nil),    // 15: holdfast.internal.v1.ReportStreamsRequest
-	(*SubtaskLag)(nil),              // 16: holdfast.internal.v1.SubtaskLag
-	(*RecordInHand)(nil),            // 17: holdfast.internal.v1.RecordInHand
-	(*OperatorStream)(nil),          // 18: holdfast.internal.v1.OperatorStream
-	(*StreamTransfer)(nil),          // 19: holdfast.internal.v1.StreamTransfer
-	(*StreamAlignment)(nil),         // 20: holdfast.internal.v1.StreamAlignment
-	(*SlowestSource)(nil),           // 21: holdfast.internal.v1.SlowestSource
-	(*StreamFlow)(nil),              // 22: holdfast.internal.v1.StreamFlow
-	(*ReportStreamsResponse)(nil),   // 23: holdfast.internal.v1.ReportStreamsResponse
-	(*StreamAgent)(nil),             // 24: holdfast.internal.v1.StreamAgent
-	(*StreamMove)(nil),              // 25: holdfast.internal.v1.StreamMove
-	(*StateHashRequest)(nil),        // 26: holdfast.internal.v1.StateHashRequest
-	(*StateHashResponse)(nil),       // 27: holdfast.internal.v1.StateHashResponse
-	(*ReadIndexRequest)(nil),        // 28: holdfast.internal.v1.ReadIndexRequest
-	(*ReadIndexResponse)(nil),       // 29: holdfast.internal.v1.ReadIndexResponse
-	(*ReadStateRequest)(nil),        // 30: holdfast.internal.v1.ReadStateRequest
-	(*StatePage)(nil),               // 31: holdfast.internal.v1.StatePage
-	(*ReadStateResponse)(nil),       // 32: holdfast.internal.v1.ReadStateResponse
-	(*StateRow)(nil),                // 33: holdfast.internal.v1.StateRow
-	(*CheckDirectoryRequest)(nil),   // 34: holdfast.internal.v1.CheckDirectoryRequest
-	(*CheckDirectoryResponse)(nil),  // 35: holdfast.internal.v1.CheckDirectoryResponse
-	(*FindOffsetsRequest)(nil),      // 36: holdfast.internal.v1.FindOffsetsRequest
-	(*FindOffsetsResponse)(nil),     // 37: holdfast.internal.v1.FindOffsetsResponse
-	(*InspectRequest)(nil),          // 38: holdfast.internal.v1.InspectRequest
-	(*InspectResponse)(nil),         // 39: holdfast.internal.v1.InspectResponse
-	(*MemoryWarning)(nil),           // 40: holdfast.internal.v1.MemoryWarning
-	(*ReadFileRequest)(nil),         // 41: holdfast.internal.v1.ReadFileRequest
-	(*ReadFileResponse)(nil),        // 42: holdfast.internal.v1.ReadFileResponse
-	(*WriteKeyedStateRequest)(nil),  // 43: holdfast.internal.v1.WriteKeyedStateRequest
-	(*WriteKeyedStateResponse)(nil), // 44: holdfast.internal.v1.WriteKeyedStateResponse
-	nil,                             // 45: holdfast.internal.v1.HistoryFrame.JobsEntry
-	nil,                             // 46: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	(*v1.OutputBatch)(nil),          // 47: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),           // 48: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),                // 49: holdfast.v1.Error
-	(*v1.RecordPlace)(nil),          // 50: holdfast.v1.RecordPlace
-	(*v1.Process)(nil),              // 51: holdfast.v1.Process
-	(*v1.StateTransfer)(nil),        // 52: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),          // 53: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),           // 54: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),          // 55: holdfast.v1.SplitsFound
-	(*v1.Peek)(nil),                 // 56: holdfast.v1.Peek
-	(*v1.JobMetric)(nil),            // 57: holdfast.v1.JobMetric
-	(*v1.LogLine)(nil),              // 58: holdfast.v1.LogLine
-	(*v1.RecordSample)(nil),         // 59: holdfast.v1.RecordSample
-	(*v1.JobSample)(nil),            // 60: holdfast.v1.JobSample
-	(*v1.StateSnapshot)(nil),        // 61: holdfast.v1.StateSnapshot
+	(Verdict)(0),                    // 0: holdfast.internal.v1.Verdict
+	(*CopyHistoryRequest)(nil),      // 1: holdfast.internal.v1.CopyHistoryRequest
+	(*CopyHistoryResponse)(nil),     // 2: holdfast.internal.v1.CopyHistoryResponse
+	(*HistoryFrame)(nil),            // 3: holdfast.internal.v1.HistoryFrame
+	(*JoinRequest)(nil),             // 4: holdfast.internal.v1.JoinRequest
+	(*JoinResponse)(nil),            // 5: holdfast.internal.v1.JoinResponse
+	(*AddAgentRequest)(nil),         // 6: holdfast.internal.v1.AddAgentRequest
+	(*AddAgentResponse)(nil),        // 7: holdfast.internal.v1.AddAgentResponse
+	(*RemoveAgentRequest)(nil),      // 8: holdfast.internal.v1.RemoveAgentRequest
+	(*RemoveAgentResponse)(nil),     // 9: holdfast.internal.v1.RemoveAgentResponse
+	(*ExchangeFrame)(nil),           // 10: holdfast.internal.v1.ExchangeFrame
+	(*ExchangeWatermark)(nil),       // 11: holdfast.internal.v1.ExchangeWatermark
+	(*ExchangeRecords)(nil),         // 12: holdfast.internal.v1.ExchangeRecords
+	(*ExchangeAnswer)(nil),          // 13: holdfast.internal.v1.ExchangeAnswer
+	(*ProposeRequest)(nil),          // 14: holdfast.internal.v1.ProposeRequest
+	(*ProposeResponse)(nil),         // 15: holdfast.internal.v1.ProposeResponse
+	(*ReportStreamsRequest)(nil),    // 16: holdfast.internal.v1.ReportStreamsRequest
+	(*ProbeResult)(nil),             // 17: holdfast.internal.v1.ProbeResult
+	(*Suspect)(nil),                 // 18: holdfast.internal.v1.Suspect
+	(*SubtaskLag)(nil),              // 19: holdfast.internal.v1.SubtaskLag
+	(*RecordInHand)(nil),            // 20: holdfast.internal.v1.RecordInHand
+	(*OperatorStream)(nil),          // 21: holdfast.internal.v1.OperatorStream
+	(*StreamTransfer)(nil),          // 22: holdfast.internal.v1.StreamTransfer
+	(*StreamAlignment)(nil),         // 23: holdfast.internal.v1.StreamAlignment
+	(*SlowestSource)(nil),           // 24: holdfast.internal.v1.SlowestSource
+	(*StreamFlow)(nil),              // 25: holdfast.internal.v1.StreamFlow
+	(*ReportStreamsResponse)(nil),   // 26: holdfast.internal.v1.ReportStreamsResponse
+	(*StreamAgent)(nil),             // 27: holdfast.internal.v1.StreamAgent
+	(*StreamMove)(nil),              // 28: holdfast.internal.v1.StreamMove
+	(*StateHashRequest)(nil),        // 29: holdfast.internal.v1.StateHashRequest
+	(*StateHashResponse)(nil),       // 30: holdfast.internal.v1.StateHashResponse
+	(*ReadIndexRequest)(nil),        // 31: holdfast.internal.v1.ReadIndexRequest
+	(*ReadIndexResponse)(nil),       // 32: holdfast.internal.v1.ReadIndexResponse
+	(*ReadStateRequest)(nil),        // 33: holdfast.internal.v1.ReadStateRequest
+	(*StatePage)(nil),               // 34: holdfast.internal.v1.StatePage
+	(*ReadStateResponse)(nil),       // 35: holdfast.internal.v1.ReadStateResponse
+	(*StateRow)(nil),                // 36: holdfast.internal.v1.StateRow
+	(*CheckDirectoryRequest)(nil),   // 37: holdfast.internal.v1.CheckDirectoryRequest
+	(*CheckDirectoryResponse)(nil),  // 38: holdfast.internal.v1.CheckDirectoryResponse
+	(*FindOffsetsRequest)(nil),      // 39: holdfast.internal.v1.FindOffsetsRequest
+	(*FindOffsetsResponse)(nil),     // 40: holdfast.internal.v1.FindOffsetsResponse
+	(*InspectRequest)(nil),          // 41: holdfast.internal.v1.InspectRequest
+	(*InspectResponse)(nil),         // 42: holdfast.internal.v1.InspectResponse
+	(*MemoryWarning)(nil),           // 43: holdfast.internal.v1.MemoryWarning
+	(*ReadFileRequest)(nil),         // 44: holdfast.internal.v1.ReadFileRequest
+	(*ReadFileResponse)(nil),        // 45: holdfast.internal.v1.ReadFileResponse
+	(*WriteKeyedStateRequest)(nil),  // 46: holdfast.internal.v1.WriteKeyedStateRequest
+	(*WriteKeyedStateResponse)(nil), // 47: holdfast.internal.v1.WriteKeyedStateResponse
+	nil,                             // 48: holdfast.internal.v1.HistoryFrame.JobsEntry
+	nil,                             // 49: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	(*v1.OutputBatch)(nil),          // 50: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),           // 51: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),                // 52: holdfast.v1.Error
+	(*v1.NodeProblem)(nil),          // 53: holdfast.v1.NodeProblem
+	(*v1.RecordPlace)(nil),          // 54: holdfast.v1.RecordPlace
+	(*v1.Process)(nil),              // 55: holdfast.v1.Process
+	(*v1.StateTransfer)(nil),        // 56: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),          // 57: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),           // 58: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),          // 59: holdfast.v1.SplitsFound
+	(*v1.Peek)(nil),                 // 60: holdfast.v1.Peek
+	(*v1.JobMetric)(nil),            // 61: holdfast.v1.JobMetric
+	(*v1.LogLine)(nil),              // 62: holdfast.v1.LogLine
+	(*v1.RecordSample)(nil),         // 63: holdfast.v1.RecordSample
+	(*v1.JobSample)(nil),            // 64: holdfast.v1.JobSample
+	(*v1.StateSnapshot)(nil),        // 65: holdfast.v1.StateSnapshot
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
-	2,  // 0: holdfast.internal.v1.CopyHistoryResponse.frames:type_name -> holdfast.internal.v1.HistoryFrame
-	45, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
-	3,  // 2: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
-	11, // 3: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
-	10, // 4: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	47, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	48, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	49, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
-	18, // 8: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
-	17, // 9: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
-	40, // 10: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
-	16, // 11: holdfast.internal.v1.ReportStreamsRequest.lags:type_name -> holdfast.internal.v1.SubtaskLag
-	50, // 12: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
-	22, // 13: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
-	20, // 14: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
-	19, // 15: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	51, // 16: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
-	52, // 17: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	53, // 18: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
-	25, // 19: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
-	21, // 20: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
-	24, // 21: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
-	16, // 22: holdfast.internal.v1.ReportStreamsResponse.outdated_lags:type_name -> holdfast.internal.v1.SubtaskLag
-	31, // 23: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
-	33, // 24: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	54, // 25: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	55, // 26: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	56, // 27: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
-	57, // 28: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
-	58, // 29: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
-	59, // 30: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
-	46, // 31: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	60, // 32: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
-	61, // 33: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
-	13, // 34: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	15, // 35: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	26, // 36: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	28, // 37: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	30, // 38: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	41, // 39: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
-	43, // 40: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
-	34, // 41: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	36, // 42: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	38, // 43: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
-	9,  // 44: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	3,  // 45: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	5,  // 46: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	7,  // 47: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	0,  // 48: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
-	14, // 49: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	23, // 50: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	27, // 51: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	29, // 52: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	32, // 53: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	42, // 54: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
-	44, // 55: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
-	35, // 56: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	37, // 57: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	39, // 58: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
-	12, // 59: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	4,  // 60: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	6,  // 61: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	8,  // 62: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	1,  // 63: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
-	49, // [49:64] is the sub-list for method output_type
-	34, // [34:49] is the sub-list for method input_type
-	34, // [34:34] is the sub-list for extension type_name
-	34, // [34:34] is the sub-list for extension extendee
-	0,  // [0:34] is the sub-list for field type_name
+	3,  // 0: holdfast.internal.v1.CopyHistoryResponse.frames:type_name -> holdfast.internal.v1.HistoryFrame
+	48, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
+	4,  // 2: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
+	12, // 3: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
+	11, // 4: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
+	50, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	51, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	52, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	21, // 8: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
+	20, // 9: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
+	43, // 10: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
+	19, // 11: holdfast.internal.v1.ReportStreamsRequest.lags:type_name -> holdfast.internal.v1.SubtaskLag
+	17, // 12: holdfast.internal.v1.ReportStreamsRequest.probes:type_name -> holdfast.internal.v1.ProbeResult
+	53, // 13: holdfast.internal.v1.ReportStreamsRequest.problems:type_name -> holdfast.v1.NodeProblem
+	0,  // 14: holdfast.internal.v1.Suspect.verdict:type_name -> holdfast.internal.v1.Verdict
+	54, // 15: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	25, // 16: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
+	23, // 17: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
+	22, // 18: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
+	55, // 19: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
+	56, // 20: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	57, // 21: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	28, // 22: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
+	24, // 23: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
+	27, // 24: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
+	19, // 25: holdfast.internal.v1.ReportStreamsResponse.outdated_lags:type_name -> holdfast.internal.v1.SubtaskLag
+	18, // 26: holdfast.internal.v1.ReportStreamsResponse.suspects:type_name -> holdfast.internal.v1.Suspect
+	34, // 27: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
+	36, // 28: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
+	58, // 29: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	59, // 30: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	60, // 31: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
+	61, // 32: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
+	62, // 33: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
+	63, // 34: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
+	49, // 35: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	64, // 36: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
+	65, // 37: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
+	14, // 38: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	16, // 39: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	29, // 40: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	31, // 41: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	33, // 42: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	44, // 43: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
+	46, // 44: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
+	37, // 45: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	39, // 46: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	41, // 47: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
+	10, // 48: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	4,  // 49: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	6,  // 50: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	8,  // 51: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	1,  // 52: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
+	15, // 53: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	26, // 54: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	30, // 55: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	32, // 56: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	35, // 57: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	45, // 58: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
+	47, // 59: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
+	38, // 60: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	40, // 61: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	42, // 62: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
+	13, // 63: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	5,  // 64: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	7,  // 65: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	9,  // 66: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	2,  // 67: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
+	53, // [53:68] is the sub-list for method output_type
+	38, // [38:53] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -3560,12 +3830,12 @@ func file_holdfast_internal_v1_peer_proto_init() {
 		(*ExchangeFrame_Watermark)(nil),
 	}
 	file_holdfast_internal_v1_peer_proto_msgTypes[10].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[18].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[20].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[30].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[31].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[22].OneofWrappers = []any{}
 	file_holdfast_internal_v1_peer_proto_msgTypes[32].OneofWrappers = []any{}
-	file_holdfast_internal_v1_peer_proto_msgTypes[38].OneofWrappers = []any{
+	file_holdfast_internal_v1_peer_proto_msgTypes[33].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[34].OneofWrappers = []any{}
+	file_holdfast_internal_v1_peer_proto_msgTypes[40].OneofWrappers = []any{
 		(*InspectRequest_Metrics)(nil),
 		(*InspectRequest_LogLines)(nil),
 		(*InspectRequest_Peek)(nil),
@@ -3575,13 +3845,14 @@ func file_holdfast_internal_v1_peer_proto_init() {
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
-			NumEnums:      0,
-			NumMessages:   47,
+			NumEnums:      1,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
 		GoTypes:           file_holdfast_internal_v1_peer_proto_goTypes,
 		DependencyIndexes: file_holdfast_internal_v1_peer_proto_depIdxs,
+		EnumInfos:         file_holdfast_internal_v1_peer_proto_enumTypes,
 		MessageInfos:      file_holdfast_internal_v1_peer_proto_msgTypes,
 	}.Build()
 	File_holdfast_internal_v1_peer_proto = out.File

@@ -164,7 +164,11 @@ type EndedName struct {
 	Status       v1.JobStatus           `protobuf:"varint,4,opt,name=status,proto3,enum=holdfast.v1.JobStatus" json:"status,omitempty"`
 	// The job ended by itself before it had any state or position, so starting its program may create it again. From
 	// cluster version 4 on.
-	LeftNothing   bool `protobuf:"varint,5,opt,name=left_nothing,json=leftNothing,proto3" json:"left_nothing,omitempty"`
+	LeftNothing bool `protobuf:"varint,5,opt,name=left_nothing,json=leftNothing,proto3" json:"left_nothing,omitempty"`
+	// As in Job. From cluster version 14 on.
+	StateEvicted bool `protobuf:"varint,6,opt,name=state_evicted,json=stateEvicted,proto3" json:"state_evicted,omitempty"`
+	// The savepoint with which the job was stopped, or empty. From cluster version 14 on.
+	SavepointPath string `protobuf:"bytes,7,opt,name=savepoint_path,json=savepointPath,proto3" json:"savepoint_path,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -234,6 +238,20 @@ func (x *EndedName) GetLeftNothing() bool {
 	return false
 }
 
+func (x *EndedName) GetStateEvicted() bool {
+	if x != nil {
+		return x.StateEvicted
+	}
+	return false
+}
+
+func (x *EndedName) GetSavepointPath() string {
+	if x != nil {
+		return x.SavepointPath
+	}
+	return ""
+}
+
 type Meta struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	NextSubtaskId uint64                 `protobuf:"varint,1,opt,name=next_subtask_id,json=nextSubtaskId,proto3" json:"next_subtask_id,omitempty"`
@@ -242,7 +260,9 @@ type Meta struct {
 	// The access rules. Absent if no rules were ever set. From cluster version 7 on.
 	Rules *v1.Rules `protobuf:"bytes,3,opt,name=rules,proto3" json:"rules,omitempty"`
 	// The quotas, sorted by subject. From cluster version 8 on.
-	Quotas        []*v1.Quota `protobuf:"bytes,4,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	Quotas []*v1.Quota `protobuf:"bytes,4,rep,name=quotas,proto3" json:"quotas,omitempty"`
+	// The highest Command.clock_ms so far. From cluster version 14 on.
+	ClockMs       int64 `protobuf:"varint,20,opt,name=clock_ms,json=clockMs,proto3" json:"clock_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -303,6 +323,13 @@ func (x *Meta) GetQuotas() []*v1.Quota {
 		return x.Quotas
 	}
 	return nil
+}
+
+func (x *Meta) GetClockMs() int64 {
+	if x != nil {
+		return x.ClockMs
+	}
+	return 0
 }
 
 type Job struct {
@@ -386,6 +413,8 @@ type Job struct {
 	Difference string `protobuf:"bytes,45,opt,name=difference,proto3" json:"difference,omitempty"`
 	// The job has ended, and another job can still start from its retained checkpoints.
 	StateKept bool `protobuf:"varint,46,opt,name=state_kept,json=stateKept,proto3" json:"state_kept,omitempty"`
+	// The kept state was deleted early, to make room for that of other jobs. From cluster version 14 on.
+	StateEvicted bool `protobuf:"varint,185,opt,name=state_evicted,json=stateEvicted,proto3" json:"state_evicted,omitempty"`
 	// The job is a candidate that starts without the state of the previous generation.
 	Fresh bool `protobuf:"varint,48,opt,name=fresh,proto3" json:"fresh,omitempty"`
 	// The generation whose program a rollback brought back, or 0 if the job was submitted.
@@ -811,6 +840,13 @@ func (x *Job) GetDifference() string {
 func (x *Job) GetStateKept() bool {
 	if x != nil {
 		return x.StateKept
+	}
+	return false
+}
+
+func (x *Job) GetStateEvicted() bool {
+	if x != nil {
+		return x.StateEvicted
 	}
 	return false
 }
@@ -2567,18 +2603,21 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"\arequest\x18\x04 \x01(\v2\x1d.holdfast.internal.v1.RequestH\x00R\arequest\x12@\n" +
 	"\n" +
 	"ended_name\x18\x05 \x01(\v2\x1f.holdfast.internal.v1.EndedNameH\x00R\tendedNameB\b\n" +
-	"\x06record\"\xae\x01\n" +
+	"\x06record\"\xfa\x01\n" +
 	"\tEndedName\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x12\x15\n" +
 	"\x06job_id\x18\x03 \x01(\tR\x05jobId\x12.\n" +
 	"\x06status\x18\x04 \x01(\x0e2\x16.holdfast.v1.JobStatusR\x06status\x12!\n" +
-	"\fleft_nothing\x18\x05 \x01(\bR\vleftNothing\"\xad\x01\n" +
+	"\fleft_nothing\x18\x05 \x01(\bR\vleftNothing\x12#\n" +
+	"\rstate_evicted\x18\x06 \x01(\bR\fstateEvicted\x12%\n" +
+	"\x0esavepoint_path\x18\a \x01(\tR\rsavepointPath\"\xc8\x01\n" +
 	"\x04Meta\x12&\n" +
 	"\x0fnext_subtask_id\x18\x01 \x01(\x04R\rnextSubtaskId\x12'\n" +
 	"\x0fcluster_version\x18\x02 \x01(\rR\x0eclusterVersion\x12(\n" +
 	"\x05rules\x18\x03 \x01(\v2\x12.holdfast.v1.RulesR\x05rules\x12*\n" +
-	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\"\xea\x19\n" +
+	"\x06quotas\x18\x04 \x03(\v2\x12.holdfast.v1.QuotaR\x06quotas\x12\x19\n" +
+	"\bclock_ms\x18\x14 \x01(\x03R\aclockMs\"\x90\x1a\n" +
 	"\x03Job\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12(\n" +
 	"\x04spec\x18\x02 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
@@ -2639,7 +2678,8 @@ const file_holdfast_internal_v1_record_proto_rawDesc = "" +
 	"difference\x18- \x01(\tR\n" +
 	"difference\x12\x1d\n" +
 	"\n" +
-	"state_kept\x18. \x01(\bR\tstateKept\x12\x14\n" +
+	"state_kept\x18. \x01(\bR\tstateKept\x12$\n" +
+	"\rstate_evicted\x18\xb9\x01 \x01(\bR\fstateEvicted\x12\x14\n" +
 	"\x05fresh\x180 \x01(\bR\x05fresh\x12\x1d\n" +
 	"\n" +
 	"program_of\x181 \x01(\rR\tprogramOf\x12$\n" +

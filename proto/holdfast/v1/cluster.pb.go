@@ -290,7 +290,9 @@ type Member struct {
 	// Set if the member was started as an agent, which never votes.
 	Agent bool `protobuf:"varint,20,opt,name=agent,proto3" json:"agent,omitempty"`
 	// How long the agent has been silent. Only the leader knows this.
-	SilentMs      uint64 `protobuf:"varint,21,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"`
+	SilentMs uint64 `protobuf:"varint,21,opt,name=silent_ms,json=silentMs,proto3" json:"silent_ms,omitempty"`
+	// A node knows its own problems, and the leader knows those of all members.
+	Problems      []*NodeProblem `protobuf:"bytes,30,rep,name=problems,proto3" json:"problems,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -402,6 +404,84 @@ func (x *Member) GetSilentMs() uint64 {
 	return 0
 }
 
+func (x *Member) GetProblems() []*NodeProblem {
+	if x != nil {
+		return x.Problems
+	}
+	return nil
+}
+
+// NodeProblem describes a resource that a node cannot use, or will soon be unable to use.
+type NodeProblem struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The kind of resource: disk, storage, service, peer or certificate.
+	Resource string `protobuf:"bytes,1,opt,name=resource,proto3" json:"resource,omitempty"`
+	Message  string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
+	Remedy   string `protobuf:"bytes,3,opt,name=remedy,proto3" json:"remedy,omitempty"`
+	// Set if the node is as fit for work as any other: the problem lies ahead, or all nodes have it.
+	Warning       bool `protobuf:"varint,4,opt,name=warning,proto3" json:"warning,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NodeProblem) Reset() {
+	*x = NodeProblem{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NodeProblem) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NodeProblem) ProtoMessage() {}
+
+func (x *NodeProblem) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NodeProblem.ProtoReflect.Descriptor instead.
+func (*NodeProblem) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *NodeProblem) GetResource() string {
+	if x != nil {
+		return x.Resource
+	}
+	return ""
+}
+
+func (x *NodeProblem) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *NodeProblem) GetRemedy() string {
+	if x != nil {
+		return x.Remedy
+	}
+	return ""
+}
+
+func (x *NodeProblem) GetWarning() bool {
+	if x != nil {
+		return x.Warning
+	}
+	return false
+}
+
 // Limits are sent to each client in Welcome. They are in bytes unless the name says otherwise.
 type Limits struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
@@ -423,7 +503,7 @@ type Limits struct {
 
 func (x *Limits) Reset() {
 	*x = Limits{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[3]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -435,7 +515,7 @@ func (x *Limits) String() string {
 func (*Limits) ProtoMessage() {}
 
 func (x *Limits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[3]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -448,7 +528,7 @@ func (x *Limits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Limits.ProtoReflect.Descriptor instead.
 func (*Limits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Limits) GetMessageBytes() uint32 {
@@ -522,7 +602,7 @@ type VerifyReplicasRequest struct {
 
 func (x *VerifyReplicasRequest) Reset() {
 	*x = VerifyReplicasRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[4]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -534,7 +614,7 @@ func (x *VerifyReplicasRequest) String() string {
 func (*VerifyReplicasRequest) ProtoMessage() {}
 
 func (x *VerifyReplicasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[4]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -547,7 +627,7 @@ func (x *VerifyReplicasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyReplicasRequest.ProtoReflect.Descriptor instead.
 func (*VerifyReplicasRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{5}
 }
 
 type VerifyReplicasResponse struct {
@@ -562,7 +642,7 @@ type VerifyReplicasResponse struct {
 
 func (x *VerifyReplicasResponse) Reset() {
 	*x = VerifyReplicasResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[5]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -574,7 +654,7 @@ func (x *VerifyReplicasResponse) String() string {
 func (*VerifyReplicasResponse) ProtoMessage() {}
 
 func (x *VerifyReplicasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[5]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -587,7 +667,7 @@ func (x *VerifyReplicasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifyReplicasResponse.ProtoReflect.Descriptor instead.
 func (*VerifyReplicasResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *VerifyReplicasResponse) GetIndex() uint64 {
@@ -627,7 +707,7 @@ type ReplicaHash struct {
 
 func (x *ReplicaHash) Reset() {
 	*x = ReplicaHash{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[6]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -639,7 +719,7 @@ func (x *ReplicaHash) String() string {
 func (*ReplicaHash) ProtoMessage() {}
 
 func (x *ReplicaHash) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[6]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -652,7 +732,7 @@ func (x *ReplicaHash) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaHash.ProtoReflect.Descriptor instead.
 func (*ReplicaHash) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ReplicaHash) GetNodeId() string {
@@ -709,7 +789,7 @@ type AddNodeRequest struct {
 
 func (x *AddNodeRequest) Reset() {
 	*x = AddNodeRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[7]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +801,7 @@ func (x *AddNodeRequest) String() string {
 func (*AddNodeRequest) ProtoMessage() {}
 
 func (x *AddNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[7]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +814,7 @@ func (x *AddNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddNodeRequest.ProtoReflect.Descriptor instead.
 func (*AddNodeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *AddNodeRequest) GetPeerAddress() string {
@@ -760,7 +840,7 @@ type AddNodeResponse struct {
 
 func (x *AddNodeResponse) Reset() {
 	*x = AddNodeResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[8]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +852,7 @@ func (x *AddNodeResponse) String() string {
 func (*AddNodeResponse) ProtoMessage() {}
 
 func (x *AddNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[8]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +865,7 @@ func (x *AddNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddNodeResponse.ProtoReflect.Descriptor instead.
 func (*AddNodeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *AddNodeResponse) GetMember() *Member {
@@ -807,7 +887,7 @@ type RemoveNodeRequest struct {
 
 func (x *RemoveNodeRequest) Reset() {
 	*x = RemoveNodeRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[9]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -819,7 +899,7 @@ func (x *RemoveNodeRequest) String() string {
 func (*RemoveNodeRequest) ProtoMessage() {}
 
 func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[9]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -832,7 +912,7 @@ func (x *RemoveNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeRequest.ProtoReflect.Descriptor instead.
 func (*RemoveNodeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *RemoveNodeRequest) GetNode() string {
@@ -858,7 +938,7 @@ type RemoveNodeResponse struct {
 
 func (x *RemoveNodeResponse) Reset() {
 	*x = RemoveNodeResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[10]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +950,7 @@ func (x *RemoveNodeResponse) String() string {
 func (*RemoveNodeResponse) ProtoMessage() {}
 
 func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[10]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +963,7 @@ func (x *RemoveNodeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveNodeResponse.ProtoReflect.Descriptor instead.
 func (*RemoveNodeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *RemoveNodeResponse) GetMember() *Member {
@@ -903,7 +983,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[11]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -915,7 +995,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[11]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -928,7 +1008,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TransferLeadershipRequest) GetNode() string {
@@ -948,7 +1028,7 @@ type TransferLeadershipResponse struct {
 
 func (x *TransferLeadershipResponse) Reset() {
 	*x = TransferLeadershipResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[12]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -960,7 +1040,7 @@ func (x *TransferLeadershipResponse) String() string {
 func (*TransferLeadershipResponse) ProtoMessage() {}
 
 func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[12]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -973,7 +1053,7 @@ func (x *TransferLeadershipResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipResponse.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TransferLeadershipResponse) GetLeader() *Member {
@@ -994,7 +1074,7 @@ type SaveSnapshotRequest struct {
 
 func (x *SaveSnapshotRequest) Reset() {
 	*x = SaveSnapshotRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[13]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1006,7 +1086,7 @@ func (x *SaveSnapshotRequest) String() string {
 func (*SaveSnapshotRequest) ProtoMessage() {}
 
 func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[13]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1019,7 +1099,7 @@ func (x *SaveSnapshotRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotRequest.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SaveSnapshotRequest) GetStale() bool {
@@ -1041,7 +1121,7 @@ type SaveSnapshotResponse struct {
 
 func (x *SaveSnapshotResponse) Reset() {
 	*x = SaveSnapshotResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[14]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1053,7 +1133,7 @@ func (x *SaveSnapshotResponse) String() string {
 func (*SaveSnapshotResponse) ProtoMessage() {}
 
 func (x *SaveSnapshotResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[14]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1066,7 +1146,7 @@ func (x *SaveSnapshotResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SaveSnapshotResponse.ProtoReflect.Descriptor instead.
 func (*SaveSnapshotResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *SaveSnapshotResponse) GetData() []byte {
@@ -1083,6 +1163,264 @@ func (x *SaveSnapshotResponse) GetTotalBytes() uint64 {
 	return 0
 }
 
+type RecoverClusterRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The `confirmation` of an earlier response of the same node. If it is empty, nothing changes.
+	Confirmation  string `protobuf:"bytes,1,opt,name=confirmation,proto3" json:"confirmation,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoverClusterRequest) Reset() {
+	*x = RecoverClusterRequest{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverClusterRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverClusterRequest) ProtoMessage() {}
+
+func (x *RecoverClusterRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverClusterRequest.ProtoReflect.Descriptor instead.
+func (*RecoverClusterRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *RecoverClusterRequest) GetConfirmation() string {
+	if x != nil {
+		return x.Confirmation
+	}
+	return ""
+}
+
+type RecoverClusterResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The cluster that has lost its majority.
+	ClusterId string `protobuf:"bytes,1,opt,name=cluster_id,json=clusterId,proto3" json:"cluster_id,omitempty"`
+	// The node that answers.
+	Survivor *Member `protobuf:"bytes,2,opt,name=survivor,proto3" json:"survivor,omitempty"`
+	// The last entry of the survivor's log. Later entries are lost. Of several survivors, choose the one with the
+	// highest term, and then the highest index.
+	LastLogTerm  uint64 `protobuf:"varint,3,opt,name=last_log_term,json=lastLogTerm,proto3" json:"last_log_term,omitempty"`
+	LastLogIndex uint64 `protobuf:"varint,4,opt,name=last_log_index,json=lastLogIndex,proto3" json:"last_log_index,omitempty"`
+	// The other voters: those that do not answer, and those that do. None is a member of the new cluster.
+	Lost      []*Member `protobuf:"bytes,5,rep,name=lost,proto3" json:"lost,omitempty"`
+	Answering []*Member `protobuf:"bytes,6,rep,name=answering,proto3" json:"answering,omitempty"`
+	// The jobs that have not ended.
+	Jobs []*RecoveredJob `protobuf:"bytes,7,rep,name=jobs,proto3" json:"jobs,omitempty"`
+	// Identifies the survivor and its log. Send it in a second call to recover.
+	Confirmation string `protobuf:"bytes,8,opt,name=confirmation,proto3" json:"confirmation,omitempty"`
+	// Set if the recovery has begun. The node restarts, and then answers with a new cluster id.
+	Begun         bool `protobuf:"varint,9,opt,name=begun,proto3" json:"begun,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoverClusterResponse) Reset() {
+	*x = RecoverClusterResponse{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoverClusterResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoverClusterResponse) ProtoMessage() {}
+
+func (x *RecoverClusterResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoverClusterResponse.ProtoReflect.Descriptor instead.
+func (*RecoverClusterResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *RecoverClusterResponse) GetClusterId() string {
+	if x != nil {
+		return x.ClusterId
+	}
+	return ""
+}
+
+func (x *RecoverClusterResponse) GetSurvivor() *Member {
+	if x != nil {
+		return x.Survivor
+	}
+	return nil
+}
+
+func (x *RecoverClusterResponse) GetLastLogTerm() uint64 {
+	if x != nil {
+		return x.LastLogTerm
+	}
+	return 0
+}
+
+func (x *RecoverClusterResponse) GetLastLogIndex() uint64 {
+	if x != nil {
+		return x.LastLogIndex
+	}
+	return 0
+}
+
+func (x *RecoverClusterResponse) GetLost() []*Member {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+func (x *RecoverClusterResponse) GetAnswering() []*Member {
+	if x != nil {
+		return x.Answering
+	}
+	return nil
+}
+
+func (x *RecoverClusterResponse) GetJobs() []*RecoveredJob {
+	if x != nil {
+		return x.Jobs
+	}
+	return nil
+}
+
+func (x *RecoverClusterResponse) GetConfirmation() string {
+	if x != nil {
+		return x.Confirmation
+	}
+	return ""
+}
+
+func (x *RecoverClusterResponse) GetBegun() bool {
+	if x != nil {
+		return x.Begun
+	}
+	return false
+}
+
+// RecoveredJob says how a job continues after RecoverCluster.
+type RecoveredJob struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	JobId string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
+	Name  string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The checkpoint from which the job continues, and when it was triggered, in ms since 1970. 0 if there is none.
+	CheckpointId uint64 `protobuf:"varint,3,opt,name=checkpoint_id,json=checkpointId,proto3" json:"checkpoint_id,omitempty"`
+	CheckpointMs int64  `protobuf:"varint,4,opt,name=checkpoint_ms,json=checkpointMs,proto3" json:"checkpoint_ms,omitempty"`
+	// Set if the job's state is in no checkpoint and not in the log. The job will be suspended with STATE_LOST.
+	StateLost bool `protobuf:"varint,5,opt,name=state_lost,json=stateLost,proto3" json:"state_lost,omitempty"`
+	// The URL of a checkpoint in the job's directory that is newer than the survivor's log, or empty.
+	NewerCheckpoint string `protobuf:"bytes,6,opt,name=newer_checkpoint,json=newerCheckpoint,proto3" json:"newer_checkpoint,omitempty"`
+	// Why the job's directory could not be searched for a newer checkpoint, or empty.
+	StorageError  string `protobuf:"bytes,7,opt,name=storage_error,json=storageError,proto3" json:"storage_error,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RecoveredJob) Reset() {
+	*x = RecoveredJob{}
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RecoveredJob) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RecoveredJob) ProtoMessage() {}
+
+func (x *RecoveredJob) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RecoveredJob.ProtoReflect.Descriptor instead.
+func (*RecoveredJob) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *RecoveredJob) GetJobId() string {
+	if x != nil {
+		return x.JobId
+	}
+	return ""
+}
+
+func (x *RecoveredJob) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *RecoveredJob) GetCheckpointId() uint64 {
+	if x != nil {
+		return x.CheckpointId
+	}
+	return 0
+}
+
+func (x *RecoveredJob) GetCheckpointMs() int64 {
+	if x != nil {
+		return x.CheckpointMs
+	}
+	return 0
+}
+
+func (x *RecoveredJob) GetStateLost() bool {
+	if x != nil {
+		return x.StateLost
+	}
+	return false
+}
+
+func (x *RecoveredJob) GetNewerCheckpoint() string {
+	if x != nil {
+		return x.NewerCheckpoint
+	}
+	return ""
+}
+
+func (x *RecoveredJob) GetStorageError() string {
+	if x != nil {
+		return x.StorageError
+	}
+	return ""
+}
+
 type ListBackupsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -1091,7 +1429,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[15]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1103,7 +1441,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[15]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1116,7 +1454,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{19}
 }
 
 type ListBackupsResponse struct {
@@ -1136,7 +1474,7 @@ type ListBackupsResponse struct {
 
 func (x *ListBackupsResponse) Reset() {
 	*x = ListBackupsResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[16]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1148,7 +1486,7 @@ func (x *ListBackupsResponse) String() string {
 func (*ListBackupsResponse) ProtoMessage() {}
 
 func (x *ListBackupsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[16]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1161,7 +1499,7 @@ func (x *ListBackupsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsResponse.ProtoReflect.Descriptor instead.
 func (*ListBackupsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListBackupsResponse) GetDirectory() string {
@@ -1216,7 +1554,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[17]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1228,7 +1566,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[17]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1241,7 +1579,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Backup) GetPath() string {
@@ -1285,7 +1623,7 @@ type BackupSavepoint struct {
 
 func (x *BackupSavepoint) Reset() {
 	*x = BackupSavepoint{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[18]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1297,7 +1635,7 @@ func (x *BackupSavepoint) String() string {
 func (*BackupSavepoint) ProtoMessage() {}
 
 func (x *BackupSavepoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[18]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1310,7 +1648,7 @@ func (x *BackupSavepoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BackupSavepoint.ProtoReflect.Descriptor instead.
 func (*BackupSavepoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *BackupSavepoint) GetJob() string {
@@ -1342,7 +1680,7 @@ type ListQuotasRequest struct {
 
 func (x *ListQuotasRequest) Reset() {
 	*x = ListQuotasRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[19]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1692,7 @@ func (x *ListQuotasRequest) String() string {
 func (*ListQuotasRequest) ProtoMessage() {}
 
 func (x *ListQuotasRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[19]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1705,7 @@ func (x *ListQuotasRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotasRequest.ProtoReflect.Descriptor instead.
 func (*ListQuotasRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{23}
 }
 
 type ListQuotasResponse struct {
@@ -1382,7 +1720,7 @@ type ListQuotasResponse struct {
 
 func (x *ListQuotasResponse) Reset() {
 	*x = ListQuotasResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[20]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1394,7 +1732,7 @@ func (x *ListQuotasResponse) String() string {
 func (*ListQuotasResponse) ProtoMessage() {}
 
 func (x *ListQuotasResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[20]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1407,7 +1745,7 @@ func (x *ListQuotasResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListQuotasResponse.ProtoReflect.Descriptor instead.
 func (*ListQuotasResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListQuotasResponse) GetQuotas() []*Quota {
@@ -1437,7 +1775,7 @@ type SetQuotaRequest struct {
 
 func (x *SetQuotaRequest) Reset() {
 	*x = SetQuotaRequest{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[21]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1449,7 +1787,7 @@ func (x *SetQuotaRequest) String() string {
 func (*SetQuotaRequest) ProtoMessage() {}
 
 func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[21]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1462,7 +1800,7 @@ func (x *SetQuotaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaRequest.ProtoReflect.Descriptor instead.
 func (*SetQuotaRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *SetQuotaRequest) GetQuota() *Quota {
@@ -1494,7 +1832,7 @@ type SetQuotaResponse struct {
 
 func (x *SetQuotaResponse) Reset() {
 	*x = SetQuotaResponse{}
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[22]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1506,7 +1844,7 @@ func (x *SetQuotaResponse) String() string {
 func (*SetQuotaResponse) ProtoMessage() {}
 
 func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_cluster_proto_msgTypes[22]
+	mi := &file_holdfast_v1_cluster_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1519,7 +1857,7 @@ func (x *SetQuotaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SetQuotaResponse.ProtoReflect.Descriptor instead.
 func (*SetQuotaResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_cluster_proto_rawDescGZIP(), []int{26}
 }
 
 var File_holdfast_v1_cluster_proto protoreflect.FileDescriptor
@@ -1547,7 +1885,7 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"membership\x18\x16 \x01(\x0e2\x17.holdfast.v1.MembershipR\n" +
 	"membership\x12!\n" +
-	"\fpeer_address\x18\x17 \x01(\tR\vpeerAddress\"\xda\x02\n" +
+	"\fpeer_address\x18\x17 \x01(\tR\vpeerAddress\"\x90\x03\n" +
 	"\x06Member\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12!\n" +
@@ -1559,7 +1897,13 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\x13min_cluster_version\x18\b \x01(\rR\x11minClusterVersion\x12.\n" +
 	"\x13max_cluster_version\x18\t \x01(\rR\x11maxClusterVersion\x12\x14\n" +
 	"\x05agent\x18\x14 \x01(\bR\x05agent\x12\x1b\n" +
-	"\tsilent_ms\x18\x15 \x01(\x04R\bsilentMs\"\xe4\x02\n" +
+	"\tsilent_ms\x18\x15 \x01(\x04R\bsilentMs\x124\n" +
+	"\bproblems\x18\x1e \x03(\v2\x18.holdfast.v1.NodeProblemR\bproblems\"u\n" +
+	"\vNodeProblem\x12\x1a\n" +
+	"\bresource\x18\x01 \x01(\tR\bresource\x12\x18\n" +
+	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
+	"\x06remedy\x18\x03 \x01(\tR\x06remedy\x12\x18\n" +
+	"\awarning\x18\x04 \x01(\bR\awarning\"\xe4\x02\n" +
 	"\x06Limits\x12#\n" +
 	"\rmessage_bytes\x18\x01 \x01(\rR\fmessageBytes\x12\x1b\n" +
 	"\tkey_bytes\x18\x02 \x01(\rR\bkeyBytes\x12\x1f\n" +
@@ -1603,7 +1947,29 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\x14SaveSnapshotResponse\x12\x12\n" +
 	"\x04data\x18\x01 \x01(\fR\x04data\x12\x1f\n" +
 	"\vtotal_bytes\x18\x02 \x01(\x04R\n" +
-	"totalBytes\"\x14\n" +
+	"totalBytes\";\n" +
+	"\x15RecoverClusterRequest\x12\"\n" +
+	"\fconfirmation\x18\x01 \x01(\tR\fconfirmation\"\xf7\x02\n" +
+	"\x16RecoverClusterResponse\x12\x1d\n" +
+	"\n" +
+	"cluster_id\x18\x01 \x01(\tR\tclusterId\x12/\n" +
+	"\bsurvivor\x18\x02 \x01(\v2\x13.holdfast.v1.MemberR\bsurvivor\x12\"\n" +
+	"\rlast_log_term\x18\x03 \x01(\x04R\vlastLogTerm\x12$\n" +
+	"\x0elast_log_index\x18\x04 \x01(\x04R\flastLogIndex\x12'\n" +
+	"\x04lost\x18\x05 \x03(\v2\x13.holdfast.v1.MemberR\x04lost\x121\n" +
+	"\tanswering\x18\x06 \x03(\v2\x13.holdfast.v1.MemberR\tanswering\x12-\n" +
+	"\x04jobs\x18\a \x03(\v2\x19.holdfast.v1.RecoveredJobR\x04jobs\x12\"\n" +
+	"\fconfirmation\x18\b \x01(\tR\fconfirmation\x12\x14\n" +
+	"\x05begun\x18\t \x01(\bR\x05begun\"\xf2\x01\n" +
+	"\fRecoveredJob\x12\x15\n" +
+	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12#\n" +
+	"\rcheckpoint_id\x18\x03 \x01(\x04R\fcheckpointId\x12#\n" +
+	"\rcheckpoint_ms\x18\x04 \x01(\x03R\fcheckpointMs\x12\x1d\n" +
+	"\n" +
+	"state_lost\x18\x05 \x01(\bR\tstateLost\x12)\n" +
+	"\x10newer_checkpoint\x18\x06 \x01(\tR\x0fnewerCheckpoint\x12#\n" +
+	"\rstorage_error\x18\a \x01(\tR\fstorageError\"\x14\n" +
 	"\x12ListBackupsRequest\"\xb6\x01\n" +
 	"\x13ListBackupsResponse\x12\x1c\n" +
 	"\tdirectory\x18\x01 \x01(\tR\tdirectory\x12\x1f\n" +
@@ -1638,7 +2004,7 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\x16MEMBERSHIP_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11MEMBERSHIP_MEMBER\x10\x01\x12\x16\n" +
 	"\x12MEMBERSHIP_WAITING\x10\x02\x12\x16\n" +
-	"\x12MEMBERSHIP_REMOVED\x10\x032\x8d\x06\n" +
+	"\x12MEMBERSHIP_REMOVED\x10\x032\xe8\x06\n" +
 	"\x0eClusterService\x12c\n" +
 	"\bDescribe\x12*.holdfast.v1.ClusterServiceDescribeRequest\x1a+.holdfast.v1.ClusterServiceDescribeResponse\x12Y\n" +
 	"\x0eVerifyReplicas\x12\".holdfast.v1.VerifyReplicasRequest\x1a#.holdfast.v1.VerifyReplicasResponse\x12D\n" +
@@ -1646,7 +2012,8 @@ const file_holdfast_v1_cluster_proto_rawDesc = "" +
 	"\n" +
 	"RemoveNode\x12\x1e.holdfast.v1.RemoveNodeRequest\x1a\x1f.holdfast.v1.RemoveNodeResponse\x12e\n" +
 	"\x12TransferLeadership\x12&.holdfast.v1.TransferLeadershipRequest\x1a'.holdfast.v1.TransferLeadershipResponse\x12U\n" +
-	"\fSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01\x12P\n" +
+	"\fSaveSnapshot\x12 .holdfast.v1.SaveSnapshotRequest\x1a!.holdfast.v1.SaveSnapshotResponse0\x01\x12Y\n" +
+	"\x0eRecoverCluster\x12\".holdfast.v1.RecoverClusterRequest\x1a#.holdfast.v1.RecoverClusterResponse\x12P\n" +
 	"\vListBackups\x12\x1f.holdfast.v1.ListBackupsRequest\x1a .holdfast.v1.ListBackupsResponse\x12M\n" +
 	"\n" +
 	"ListQuotas\x12\x1e.holdfast.v1.ListQuotasRequest\x1a\x1f.holdfast.v1.ListQuotasResponse\x12G\n" +
@@ -1665,71 +2032,82 @@ func file_holdfast_v1_cluster_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_cluster_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
+var file_holdfast_v1_cluster_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_holdfast_v1_cluster_proto_goTypes = []any{
 	(Membership)(0),                        // 0: holdfast.v1.Membership
 	(*ClusterServiceDescribeRequest)(nil),  // 1: holdfast.v1.ClusterServiceDescribeRequest
 	(*ClusterServiceDescribeResponse)(nil), // 2: holdfast.v1.ClusterServiceDescribeResponse
 	(*Member)(nil),                         // 3: holdfast.v1.Member
-	(*Limits)(nil),                         // 4: holdfast.v1.Limits
-	(*VerifyReplicasRequest)(nil),          // 5: holdfast.v1.VerifyReplicasRequest
-	(*VerifyReplicasResponse)(nil),         // 6: holdfast.v1.VerifyReplicasResponse
-	(*ReplicaHash)(nil),                    // 7: holdfast.v1.ReplicaHash
-	(*AddNodeRequest)(nil),                 // 8: holdfast.v1.AddNodeRequest
-	(*AddNodeResponse)(nil),                // 9: holdfast.v1.AddNodeResponse
-	(*RemoveNodeRequest)(nil),              // 10: holdfast.v1.RemoveNodeRequest
-	(*RemoveNodeResponse)(nil),             // 11: holdfast.v1.RemoveNodeResponse
-	(*TransferLeadershipRequest)(nil),      // 12: holdfast.v1.TransferLeadershipRequest
-	(*TransferLeadershipResponse)(nil),     // 13: holdfast.v1.TransferLeadershipResponse
-	(*SaveSnapshotRequest)(nil),            // 14: holdfast.v1.SaveSnapshotRequest
-	(*SaveSnapshotResponse)(nil),           // 15: holdfast.v1.SaveSnapshotResponse
-	(*ListBackupsRequest)(nil),             // 16: holdfast.v1.ListBackupsRequest
-	(*ListBackupsResponse)(nil),            // 17: holdfast.v1.ListBackupsResponse
-	(*Backup)(nil),                         // 18: holdfast.v1.Backup
-	(*BackupSavepoint)(nil),                // 19: holdfast.v1.BackupSavepoint
-	(*ListQuotasRequest)(nil),              // 20: holdfast.v1.ListQuotasRequest
-	(*ListQuotasResponse)(nil),             // 21: holdfast.v1.ListQuotasResponse
-	(*SetQuotaRequest)(nil),                // 22: holdfast.v1.SetQuotaRequest
-	(*SetQuotaResponse)(nil),               // 23: holdfast.v1.SetQuotaResponse
-	(*Quota)(nil),                          // 24: holdfast.v1.Quota
-	(*Usage)(nil),                          // 25: holdfast.v1.Usage
+	(*NodeProblem)(nil),                    // 4: holdfast.v1.NodeProblem
+	(*Limits)(nil),                         // 5: holdfast.v1.Limits
+	(*VerifyReplicasRequest)(nil),          // 6: holdfast.v1.VerifyReplicasRequest
+	(*VerifyReplicasResponse)(nil),         // 7: holdfast.v1.VerifyReplicasResponse
+	(*ReplicaHash)(nil),                    // 8: holdfast.v1.ReplicaHash
+	(*AddNodeRequest)(nil),                 // 9: holdfast.v1.AddNodeRequest
+	(*AddNodeResponse)(nil),                // 10: holdfast.v1.AddNodeResponse
+	(*RemoveNodeRequest)(nil),              // 11: holdfast.v1.RemoveNodeRequest
+	(*RemoveNodeResponse)(nil),             // 12: holdfast.v1.RemoveNodeResponse
+	(*TransferLeadershipRequest)(nil),      // 13: holdfast.v1.TransferLeadershipRequest
+	(*TransferLeadershipResponse)(nil),     // 14: holdfast.v1.TransferLeadershipResponse
+	(*SaveSnapshotRequest)(nil),            // 15: holdfast.v1.SaveSnapshotRequest
+	(*SaveSnapshotResponse)(nil),           // 16: holdfast.v1.SaveSnapshotResponse
+	(*RecoverClusterRequest)(nil),          // 17: holdfast.v1.RecoverClusterRequest
+	(*RecoverClusterResponse)(nil),         // 18: holdfast.v1.RecoverClusterResponse
+	(*RecoveredJob)(nil),                   // 19: holdfast.v1.RecoveredJob
+	(*ListBackupsRequest)(nil),             // 20: holdfast.v1.ListBackupsRequest
+	(*ListBackupsResponse)(nil),            // 21: holdfast.v1.ListBackupsResponse
+	(*Backup)(nil),                         // 22: holdfast.v1.Backup
+	(*BackupSavepoint)(nil),                // 23: holdfast.v1.BackupSavepoint
+	(*ListQuotasRequest)(nil),              // 24: holdfast.v1.ListQuotasRequest
+	(*ListQuotasResponse)(nil),             // 25: holdfast.v1.ListQuotasResponse
+	(*SetQuotaRequest)(nil),                // 26: holdfast.v1.SetQuotaRequest
+	(*SetQuotaResponse)(nil),               // 27: holdfast.v1.SetQuotaResponse
+	(*Quota)(nil),                          // 28: holdfast.v1.Quota
+	(*Usage)(nil),                          // 29: holdfast.v1.Usage
 }
 var file_holdfast_v1_cluster_proto_depIdxs = []int32{
 	3,  // 0: holdfast.v1.ClusterServiceDescribeResponse.members:type_name -> holdfast.v1.Member
-	4,  // 1: holdfast.v1.ClusterServiceDescribeResponse.limits:type_name -> holdfast.v1.Limits
+	5,  // 1: holdfast.v1.ClusterServiceDescribeResponse.limits:type_name -> holdfast.v1.Limits
 	0,  // 2: holdfast.v1.ClusterServiceDescribeResponse.membership:type_name -> holdfast.v1.Membership
-	7,  // 3: holdfast.v1.VerifyReplicasResponse.replicas:type_name -> holdfast.v1.ReplicaHash
-	3,  // 4: holdfast.v1.AddNodeResponse.member:type_name -> holdfast.v1.Member
-	3,  // 5: holdfast.v1.RemoveNodeResponse.member:type_name -> holdfast.v1.Member
-	3,  // 6: holdfast.v1.TransferLeadershipResponse.leader:type_name -> holdfast.v1.Member
-	18, // 7: holdfast.v1.ListBackupsResponse.backups:type_name -> holdfast.v1.Backup
-	19, // 8: holdfast.v1.Backup.savepoints:type_name -> holdfast.v1.BackupSavepoint
-	24, // 9: holdfast.v1.ListQuotasResponse.quotas:type_name -> holdfast.v1.Quota
-	25, // 10: holdfast.v1.ListQuotasResponse.usage:type_name -> holdfast.v1.Usage
-	24, // 11: holdfast.v1.SetQuotaRequest.quota:type_name -> holdfast.v1.Quota
-	1,  // 12: holdfast.v1.ClusterService.Describe:input_type -> holdfast.v1.ClusterServiceDescribeRequest
-	5,  // 13: holdfast.v1.ClusterService.VerifyReplicas:input_type -> holdfast.v1.VerifyReplicasRequest
-	8,  // 14: holdfast.v1.ClusterService.AddNode:input_type -> holdfast.v1.AddNodeRequest
-	10, // 15: holdfast.v1.ClusterService.RemoveNode:input_type -> holdfast.v1.RemoveNodeRequest
-	12, // 16: holdfast.v1.ClusterService.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
-	14, // 17: holdfast.v1.ClusterService.SaveSnapshot:input_type -> holdfast.v1.SaveSnapshotRequest
-	16, // 18: holdfast.v1.ClusterService.ListBackups:input_type -> holdfast.v1.ListBackupsRequest
-	20, // 19: holdfast.v1.ClusterService.ListQuotas:input_type -> holdfast.v1.ListQuotasRequest
-	22, // 20: holdfast.v1.ClusterService.SetQuota:input_type -> holdfast.v1.SetQuotaRequest
-	2,  // 21: holdfast.v1.ClusterService.Describe:output_type -> holdfast.v1.ClusterServiceDescribeResponse
-	6,  // 22: holdfast.v1.ClusterService.VerifyReplicas:output_type -> holdfast.v1.VerifyReplicasResponse
-	9,  // 23: holdfast.v1.ClusterService.AddNode:output_type -> holdfast.v1.AddNodeResponse
-	11, // 24: holdfast.v1.ClusterService.RemoveNode:output_type -> holdfast.v1.RemoveNodeResponse
-	13, // 25: holdfast.v1.ClusterService.TransferLeadership:output_type -> holdfast.v1.TransferLeadershipResponse
-	15, // 26: holdfast.v1.ClusterService.SaveSnapshot:output_type -> holdfast.v1.SaveSnapshotResponse
-	17, // 27: holdfast.v1.ClusterService.ListBackups:output_type -> holdfast.v1.ListBackupsResponse
-	21, // 28: holdfast.v1.ClusterService.ListQuotas:output_type -> holdfast.v1.ListQuotasResponse
-	23, // 29: holdfast.v1.ClusterService.SetQuota:output_type -> holdfast.v1.SetQuotaResponse
-	21, // [21:30] is the sub-list for method output_type
-	12, // [12:21] is the sub-list for method input_type
-	12, // [12:12] is the sub-list for extension type_name
-	12, // [12:12] is the sub-list for extension extendee
-	0,  // [0:12] is the sub-list for field type_name
+	4,  // 3: holdfast.v1.Member.problems:type_name -> holdfast.v1.NodeProblem
+	8,  // 4: holdfast.v1.VerifyReplicasResponse.replicas:type_name -> holdfast.v1.ReplicaHash
+	3,  // 5: holdfast.v1.AddNodeResponse.member:type_name -> holdfast.v1.Member
+	3,  // 6: holdfast.v1.RemoveNodeResponse.member:type_name -> holdfast.v1.Member
+	3,  // 7: holdfast.v1.TransferLeadershipResponse.leader:type_name -> holdfast.v1.Member
+	3,  // 8: holdfast.v1.RecoverClusterResponse.survivor:type_name -> holdfast.v1.Member
+	3,  // 9: holdfast.v1.RecoverClusterResponse.lost:type_name -> holdfast.v1.Member
+	3,  // 10: holdfast.v1.RecoverClusterResponse.answering:type_name -> holdfast.v1.Member
+	19, // 11: holdfast.v1.RecoverClusterResponse.jobs:type_name -> holdfast.v1.RecoveredJob
+	22, // 12: holdfast.v1.ListBackupsResponse.backups:type_name -> holdfast.v1.Backup
+	23, // 13: holdfast.v1.Backup.savepoints:type_name -> holdfast.v1.BackupSavepoint
+	28, // 14: holdfast.v1.ListQuotasResponse.quotas:type_name -> holdfast.v1.Quota
+	29, // 15: holdfast.v1.ListQuotasResponse.usage:type_name -> holdfast.v1.Usage
+	28, // 16: holdfast.v1.SetQuotaRequest.quota:type_name -> holdfast.v1.Quota
+	1,  // 17: holdfast.v1.ClusterService.Describe:input_type -> holdfast.v1.ClusterServiceDescribeRequest
+	6,  // 18: holdfast.v1.ClusterService.VerifyReplicas:input_type -> holdfast.v1.VerifyReplicasRequest
+	9,  // 19: holdfast.v1.ClusterService.AddNode:input_type -> holdfast.v1.AddNodeRequest
+	11, // 20: holdfast.v1.ClusterService.RemoveNode:input_type -> holdfast.v1.RemoveNodeRequest
+	13, // 21: holdfast.v1.ClusterService.TransferLeadership:input_type -> holdfast.v1.TransferLeadershipRequest
+	15, // 22: holdfast.v1.ClusterService.SaveSnapshot:input_type -> holdfast.v1.SaveSnapshotRequest
+	17, // 23: holdfast.v1.ClusterService.RecoverCluster:input_type -> holdfast.v1.RecoverClusterRequest
+	20, // 24: holdfast.v1.ClusterService.ListBackups:input_type -> holdfast.v1.ListBackupsRequest
+	24, // 25: holdfast.v1.ClusterService.ListQuotas:input_type -> holdfast.v1.ListQuotasRequest
+	26, // 26: holdfast.v1.ClusterService.SetQuota:input_type -> holdfast.v1.SetQuotaRequest
+	2,  // 27: holdfast.v1.ClusterService.Describe:output_type -> holdfast.v1.ClusterServiceDescribeResponse
+	7,  // 28: holdfast.v1.ClusterService.VerifyReplicas:output_type -> holdfast.v1.VerifyReplicasResponse
+	10, // 29: holdfast.v1.ClusterService.AddNode:output_type -> holdfast.v1.AddNodeResponse
+	12, // 30: holdfast.v1.ClusterService.RemoveNode:output_type -> holdfast.v1.RemoveNodeResponse
+	14, // 31: holdfast.v1.ClusterService.TransferLeadership:output_type -> holdfast.v1.TransferLeadershipResponse
+	16, // 32: holdfast.v1.ClusterService.SaveSnapshot:output_type -> holdfast.v1.SaveSnapshotResponse
+	18, // 33: holdfast.v1.ClusterService.RecoverCluster:output_type -> holdfast.v1.RecoverClusterResponse
+	21, // 34: holdfast.v1.ClusterService.ListBackups:output_type -> holdfast.v1.ListBackupsResponse
+	25, // 35: holdfast.v1.ClusterService.ListQuotas:output_type -> holdfast.v1.ListQuotasResponse
+	27, // 36: holdfast.v1.ClusterService.SetQuota:output_type -> holdfast.v1.SetQuotaResponse
+	27, // [27:37] is the sub-list for method output_type
+	17, // [17:27] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_cluster_proto_init() }
@@ -1744,7 +2122,7 @@ func file_holdfast_v1_cluster_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_cluster_proto_rawDesc), len(file_holdfast_v1_cluster_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   23,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -25,6 +25,7 @@ const (
 	ClusterService_RemoveNode_FullMethodName         = "/holdfast.v1.ClusterService/RemoveNode"
 	ClusterService_TransferLeadership_FullMethodName = "/holdfast.v1.ClusterService/TransferLeadership"
 	ClusterService_SaveSnapshot_FullMethodName       = "/holdfast.v1.ClusterService/SaveSnapshot"
+	ClusterService_RecoverCluster_FullMethodName     = "/holdfast.v1.ClusterService/RecoverCluster"
 	ClusterService_ListBackups_FullMethodName        = "/holdfast.v1.ClusterService/ListBackups"
 	ClusterService_ListQuotas_FullMethodName         = "/holdfast.v1.ClusterService/ListQuotas"
 	ClusterService_SetQuota_FullMethodName           = "/holdfast.v1.ClusterService/SetQuota"
@@ -54,6 +55,10 @@ type ClusterServiceClient interface {
 	// SaveSnapshot streams the whole replicated state as a file, from this node's
 	// copy. The file carries its own checksums.
 	SaveSnapshot(ctx context.Context, in *SaveSnapshotRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[SaveSnapshotResponse], error)
+	// RecoverCluster makes the node that answers the only member of a new cluster, with the state in that node's
+	// log. It is for a cluster that has lost a majority of its voters for good, and fails with QUORUM_AT_RISK while a
+	// majority answers. Without a confirmation, the call only reports what may be lost.
+	RecoverCluster(ctx context.Context, in *RecoverClusterRequest, opts ...grpc.CallOption) (*RecoverClusterResponse, error)
 	// ListBackups lists the backups that the leader writes on a schedule.
 	ListBackups(ctx context.Context, in *ListBackupsRequest, opts ...grpc.CallOption) (*ListBackupsResponse, error)
 	// ListQuotas returns the quotas and the current usage.
@@ -139,6 +144,16 @@ func (c *clusterServiceClient) SaveSnapshot(ctx context.Context, in *SaveSnapsho
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ClusterService_SaveSnapshotClient = grpc.ServerStreamingClient[SaveSnapshotResponse]
 
+func (c *clusterServiceClient) RecoverCluster(ctx context.Context, in *RecoverClusterRequest, opts ...grpc.CallOption) (*RecoverClusterResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RecoverClusterResponse)
+	err := c.cc.Invoke(ctx, ClusterService_RecoverCluster_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *clusterServiceClient) ListBackups(ctx context.Context, in *ListBackupsRequest, opts ...grpc.CallOption) (*ListBackupsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListBackupsResponse)
@@ -193,6 +208,10 @@ type ClusterServiceServer interface {
 	// SaveSnapshot streams the whole replicated state as a file, from this node's
 	// copy. The file carries its own checksums.
 	SaveSnapshot(*SaveSnapshotRequest, grpc.ServerStreamingServer[SaveSnapshotResponse]) error
+	// RecoverCluster makes the node that answers the only member of a new cluster, with the state in that node's
+	// log. It is for a cluster that has lost a majority of its voters for good, and fails with QUORUM_AT_RISK while a
+	// majority answers. Without a confirmation, the call only reports what may be lost.
+	RecoverCluster(context.Context, *RecoverClusterRequest) (*RecoverClusterResponse, error)
 	// ListBackups lists the backups that the leader writes on a schedule.
 	ListBackups(context.Context, *ListBackupsRequest) (*ListBackupsResponse, error)
 	// ListQuotas returns the quotas and the current usage.
@@ -226,6 +245,9 @@ func (UnimplementedClusterServiceServer) TransferLeadership(context.Context, *Tr
 }
 func (UnimplementedClusterServiceServer) SaveSnapshot(*SaveSnapshotRequest, grpc.ServerStreamingServer[SaveSnapshotResponse]) error {
 	return status.Error(codes.Unimplemented, "method SaveSnapshot not implemented")
+}
+func (UnimplementedClusterServiceServer) RecoverCluster(context.Context, *RecoverClusterRequest) (*RecoverClusterResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method RecoverCluster not implemented")
 }
 func (UnimplementedClusterServiceServer) ListBackups(context.Context, *ListBackupsRequest) (*ListBackupsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListBackups not implemented")
@@ -358,6 +380,24 @@ func _ClusterService_SaveSnapshot_Handler(srv interface{}, stream grpc.ServerStr
 // This type alias is provided for backwards compatibility with existing code that references the prior non-generic stream type by name.
 type ClusterService_SaveSnapshotServer = grpc.ServerStreamingServer[SaveSnapshotResponse]
 
+func _ClusterService_RecoverCluster_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RecoverClusterRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ClusterServiceServer).RecoverCluster(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ClusterService_RecoverCluster_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ClusterServiceServer).RecoverCluster(ctx, req.(*RecoverClusterRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _ClusterService_ListBackups_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListBackupsRequest)
 	if err := dec(in); err != nil {
@@ -438,6 +478,10 @@ var ClusterService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "TransferLeadership",
 			Handler:    _ClusterService_TransferLeadership_Handler,
+		},
+		{
+			MethodName: "RecoverCluster",
+			Handler:    _ClusterService_RecoverCluster_Handler,
 		},
 		{
 			MethodName: "ListBackups",

@@ -2036,7 +2036,10 @@ type OperatorDefinition struct {
 	// How far the operator's data time lags behind its subtask's data time, because upstream windows allow lateness.
 	DataTimeLagMs uint64 `protobuf:"varint,31,opt,name=data_time_lag_ms,json=dataTimeLagMs,proto3" json:"data_time_lag_ms,omitempty"`
 	// If set, a join also emits right values that have no match. From cluster version 12 on.
-	RightOuter    bool `protobuf:"varint,32,opt,name=right_outer,json=rightOuter,proto3" json:"right_outer,omitempty"`
+	RightOuter bool `protobuf:"varint,32,opt,name=right_outer,json=rightOuter,proto3" json:"right_outer,omitempty"`
+	// If set, each value of a TABLE_JOIN waits until the table has everything that was written before the value was read
+	// (docs/internals/protocol.md, 15.13). From cluster version 14 on.
+	WaitsForTable bool `protobuf:"varint,33,opt,name=waits_for_table,json=waitsForTable,proto3" json:"waits_for_table,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2158,6 +2161,13 @@ func (x *OperatorDefinition) GetDataTimeLagMs() uint64 {
 func (x *OperatorDefinition) GetRightOuter() bool {
 	if x != nil {
 		return x.RightOuter
+	}
+	return false
+}
+
+func (x *OperatorDefinition) GetWaitsForTable() bool {
+	if x != nil {
+		return x.WaitsForTable
 	}
 	return false
 }
@@ -2360,8 +2370,10 @@ type OperatorTotals struct {
 	// Set if an operator of a SQL job kept its output back at the newest checkpoint. From cluster version 12 on.
 	Held *HeldOutput `protobuf:"bytes,21,opt,name=held,proto3" json:"held,omitempty"`
 	// The bytes that an operator of a SQL job has added to its state and removed from it, before compression.
-	StateAdded    uint64 `protobuf:"varint,22,opt,name=state_added,json=stateAdded,proto3" json:"state_added,omitempty"`
-	StateRemoved  uint64 `protobuf:"varint,23,opt,name=state_removed,json=stateRemoved,proto3" json:"state_removed,omitempty"`
+	StateAdded   uint64 `protobuf:"varint,22,opt,name=state_added,json=stateAdded,proto3" json:"state_added,omitempty"`
+	StateRemoved uint64 `protobuf:"varint,23,opt,name=state_removed,json=stateRemoved,proto3" json:"state_removed,omitempty"`
+	// Values that an inner table join has dropped because their key had no row. From cluster version 14 on.
+	Unmatched     uint64 `protobuf:"varint,24,opt,name=unmatched,proto3" json:"unmatched,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2483,6 +2495,13 @@ func (x *OperatorTotals) GetStateAdded() uint64 {
 func (x *OperatorTotals) GetStateRemoved() uint64 {
 	if x != nil {
 		return x.StateRemoved
+	}
+	return 0
+}
+
+func (x *OperatorTotals) GetUnmatched() uint64 {
+	if x != nil {
+		return x.Unmatched
 	}
 	return 0
 }
@@ -5005,7 +5024,9 @@ type JobSummary struct {
 	RecordsPerSecond *float64 `protobuf:"fixed64,90,opt,name=records_per_second,json=recordsPerSecond,proto3,oneof" json:"records_per_second,omitempty"`
 	Lag              *int64   `protobuf:"varint,91,opt,name=lag,proto3,oneof" json:"lag,omitempty"`
 	// For a SQL job whose input does not end: the state of its results, if the leader knows it.
-	Results       *ResultStatus `protobuf:"bytes,170,opt,name=results,proto3" json:"results,omitempty"`
+	Results *ResultStatus `protobuf:"bytes,170,opt,name=results,proto3" json:"results,omitempty"`
+	// Why the job's output may be stuck although the job runs, or empty. Only the leader knows this.
+	Problem       string `protobuf:"bytes,190,opt,name=problem,proto3" json:"problem,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5171,6 +5192,13 @@ func (x *JobSummary) GetResults() *ResultStatus {
 		return x.Results
 	}
 	return nil
+}
+
+func (x *JobSummary) GetProblem() string {
+	if x != nil {
+		return x.Problem
+	}
+	return ""
 }
 
 // ResultStatus says whether the results of a SQL job follow its input.
@@ -6898,9 +6926,11 @@ type SubtaskFlow struct {
 	// The age of the newest moment whose input a source has read completely. Absent if the source does not know.
 	LagMs *uint64 `protobuf:"varint,91,opt,name=lag_ms,json=lagMs,proto3,oneof" json:"lag_ms,omitempty"`
 	// The records that the attempt has processed since it began.
-	Records       uint64 `protobuf:"varint,92,opt,name=records,proto3" json:"records,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Records uint64 `protobuf:"varint,92,opt,name=records,proto3" json:"records,omitempty"`
+	// What holds data time back while it is behind the watermark, in the form of held_back_by.
+	DataTimeHeldBackBy string `protobuf:"bytes,45,opt,name=data_time_held_back_by,json=dataTimeHeldBackBy,proto3" json:"data_time_held_back_by,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *SubtaskFlow) Reset() {
@@ -7057,6 +7087,13 @@ func (x *SubtaskFlow) GetRecords() uint64 {
 		return x.Records
 	}
 	return 0
+}
+
+func (x *SubtaskFlow) GetDataTimeHeldBackBy() string {
+	if x != nil {
+		return x.DataTimeHeldBackBy
+	}
+	return ""
 }
 
 // HotKey is a key that occurs in many of a subtask's records.
@@ -7400,8 +7437,11 @@ type Position struct {
 	// For a job with event time: the highest timestamp among the processed records before next_offset. The host fills in
 	// this field. From cluster version 6 on.
 	MaxTimestampMs *int64 `protobuf:"zigzag64,20,opt,name=max_timestamp_ms,json=maxTimestampMs,proto3,oneof" json:"max_timestamp_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The data time of those records: like max_timestamp_ms, except that a timestamp ahead of the clock counts as the time
+	// when it was read. The host fills in this field. From cluster version 14 on.
+	DataTimestampMs *int64 `protobuf:"zigzag64,21,opt,name=data_timestamp_ms,json=dataTimestampMs,proto3,oneof" json:"data_timestamp_ms,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Position) Reset() {
@@ -7486,6 +7526,13 @@ func (x *Position) GetClusterId() string {
 func (x *Position) GetMaxTimestampMs() int64 {
 	if x != nil && x.MaxTimestampMs != nil {
 		return *x.MaxTimestampMs
+	}
+	return 0
+}
+
+func (x *Position) GetDataTimestampMs() int64 {
+	if x != nil && x.DataTimestampMs != nil {
+		return *x.DataTimestampMs
 	}
 	return 0
 }
@@ -11370,7 +11417,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"properties\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9d\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc5\x04\n" +
 	"\x12OperatorDefinition\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.v1.OperatorKindR\x04kind\x127\n" +
 	"\awindows\x18\x02 \x01(\v2\x1d.holdfast.v1.WindowDefinitionR\awindows\x12@\n" +
@@ -11390,7 +11437,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\twithdraws\x18\x1e \x01(\bR\twithdraws\x12'\n" +
 	"\x10data_time_lag_ms\x18\x1f \x01(\x04R\rdataTimeLagMs\x12\x1f\n" +
 	"\vright_outer\x18  \x01(\bR\n" +
-	"rightOuter\"\x8f\x02\n" +
+	"rightOuter\x12&\n" +
+	"\x0fwaits_for_table\x18! \x01(\bR\rwaitsForTable\"\x8f\x02\n" +
 	"\x10WindowDefinition\x12\x17\n" +
 	"\asize_ms\x18\x01 \x01(\x04R\x06sizeMs\x12\x19\n" +
 	"\bslide_ms\x18\x02 \x01(\x04R\aslideMs\x12\x1b\n" +
@@ -11404,7 +11452,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x06months\x18\t \x01(\rR\x06months\"=\n" +
 	"\x13AggregateDefinition\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
-	"\x04kind\x18\x02 \x01(\tR\x04kind\"\xc3\x03\n" +
+	"\x04kind\x18\x02 \x01(\tR\x04kind\"\xe1\x03\n" +
 	"\x0eOperatorTotals\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
 	"\n" +
@@ -11421,7 +11469,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x04held\x18\x15 \x01(\v2\x17.holdfast.v1.HeldOutputR\x04held\x12\x1f\n" +
 	"\vstate_added\x18\x16 \x01(\x04R\n" +
 	"stateAdded\x12#\n" +
-	"\rstate_removed\x18\x17 \x01(\x04R\fstateRemoved\">\n" +
+	"\rstate_removed\x18\x17 \x01(\x04R\fstateRemoved\x12\x1c\n" +
+	"\tunmatched\x18\x18 \x01(\x04R\tunmatched\">\n" +
 	"\n" +
 	"HeldOutput\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x18\n" +
@@ -11642,7 +11691,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x13record_error_action\x18\x05 \x01(\x0e2\x1e.holdfast.v1.RecordErrorActionR\x11recordErrorAction\"\r\n" +
 	"\vListRequest\";\n" +
 	"\fListResponse\x12+\n" +
-	"\x04jobs\x18\x01 \x03(\v2\x17.holdfast.v1.JobSummaryR\x04jobs\"\xc0\x05\n" +
+	"\x04jobs\x18\x01 \x03(\v2\x17.holdfast.v1.JobSummaryR\x04jobs\"\xdb\x05\n" +
 	"\n" +
 	"JobSummary\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x12\n" +
@@ -11667,7 +11716,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\rdead_lettered\x18\x10 \x01(\x04R\fdeadLettered\x121\n" +
 	"\x12records_per_second\x18Z \x01(\x01H\x00R\x10recordsPerSecond\x88\x01\x01\x12\x15\n" +
 	"\x03lag\x18[ \x01(\x03H\x01R\x03lag\x88\x01\x01\x124\n" +
-	"\aresults\x18\xaa\x01 \x01(\v2\x19.holdfast.v1.ResultStatusR\aresultsB\x15\n" +
+	"\aresults\x18\xaa\x01 \x01(\v2\x19.holdfast.v1.ResultStatusR\aresults\x12\x19\n" +
+	"\aproblem\x18\xbe\x01 \x01(\tR\aproblemB\x15\n" +
 	"\x13_records_per_secondB\x06\n" +
 	"\x04_lag\"\x83\x01\n" +
 	"\fResultStatus\x12\x14\n" +
@@ -11838,7 +11888,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"totalBytes\x12\x18\n" +
 	"\aentries\x18\x04 \x01(\x04R\aentries\x12\x1d\n" +
 	"\n" +
-	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\x93\b\n" +
+	"elapsed_ms\x18\x05 \x01(\x04R\telapsedMs\"\xc7\b\n" +
 	"\vSubtaskFlow\x121\n" +
 	"\x15records_in_per_second\x18\x01 \x01(\x01R\x12recordsInPerSecond\x122\n" +
 	"\x13bytes_in_per_second\x18\x02 \x01(\x01H\x00R\x10bytesInPerSecond\x88\x01\x01\x128\n" +
@@ -11859,7 +11909,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tfunctions\x18P \x03(\v2\x19.holdfast.v1.FunctionTimeR\tfunctions\x12\x1a\n" +
 	"\bactivity\x18Z \x01(\tR\bactivity\x12\x1a\n" +
 	"\x06lag_ms\x18[ \x01(\x04H\tR\x05lagMs\x88\x01\x01\x12\x18\n" +
-	"\arecords\x18\\ \x01(\x04R\arecordsB\x16\n" +
+	"\arecords\x18\\ \x01(\x04R\arecords\x122\n" +
+	"\x16data_time_held_back_by\x18- \x01(\tR\x12dataTimeHeldBackByB\x16\n" +
 	"\x14_bytes_in_per_secondB\x19\n" +
 	"\x17_records_out_per_secondB\x17\n" +
 	"\x15_bytes_out_per_secondB\x15\n" +
@@ -11897,7 +11948,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aaborted\x18\x03 \x01(\x04R\aaborted\x12\x1f\n" +
 	"\vin_progress\x18\x04 \x01(\x04R\n" +
 	"inProgress\x12\x1a\n" +
-	"\brestored\x18\x05 \x01(\x04R\brestored\"\xbf\x02\n" +
+	"\brestored\x18\x05 \x01(\x04R\brestored\"\x86\x03\n" +
 	"\bPosition\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1f\n" +
@@ -11908,9 +11959,11 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\btopic_id\x18\x06 \x01(\fR\atopicId\x12\x1d\n" +
 	"\n" +
 	"cluster_id\x18\a \x01(\tR\tclusterId\x12-\n" +
-	"\x10max_timestamp_ms\x18\x14 \x01(\x12H\x01R\x0emaxTimestampMs\x88\x01\x01B\x11\n" +
+	"\x10max_timestamp_ms\x18\x14 \x01(\x12H\x01R\x0emaxTimestampMs\x88\x01\x01\x12/\n" +
+	"\x11data_timestamp_ms\x18\x15 \x01(\x12H\x02R\x0fdataTimestampMs\x88\x01\x01B\x11\n" +
 	"\x0f_high_watermarkB\x13\n" +
-	"\x11_max_timestamp_ms\"V\n" +
+	"\x11_max_timestamp_msB\x14\n" +
+	"\x12_data_timestamp_ms\"V\n" +
 	"\rCancelRequest\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +

@@ -454,6 +454,7 @@ type HostMessage struct {
 	//	*HostMessage_Input
 	//	*HostMessage_Watermark
 	//	*HostMessage_Peek
+	//	*HostMessage_KeepAlive
 	Message       isHostMessage_Message `protobuf_oneof:"message"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -685,6 +686,15 @@ func (x *HostMessage) GetPeek() *Peek {
 	return nil
 }
 
+func (x *HostMessage) GetKeepAlive() *KeepAlive {
+	if x != nil {
+		if x, ok := x.Message.(*HostMessage_KeepAlive); ok {
+			return x.KeepAlive
+		}
+	}
+	return nil
+}
+
 type isHostMessage_Message interface {
 	isHostMessage_Message()
 }
@@ -773,6 +783,10 @@ type HostMessage_Peek struct {
 	Peek *Peek `protobuf:"bytes,22,opt,name=peek,proto3,oneof"`
 }
 
+type HostMessage_KeepAlive struct {
+	KeepAlive *KeepAlive `protobuf:"bytes,23,opt,name=keep_alive,json=keepAlive,proto3,oneof"`
+}
+
 func (*HostMessage_Welcome) isHostMessage_Message() {}
 
 func (*HostMessage_DiscoverSplits) isHostMessage_Message() {}
@@ -815,6 +829,55 @@ func (*HostMessage_Watermark) isHostMessage_Message() {}
 
 func (*HostMessage_Peek) isHostMessage_Message() {}
 
+func (*HostMessage_KeepAlive) isHostMessage_Message() {}
+
+// KeepAlive shows that the host is alive while it has nothing else to send. It is sent only if Hello.accepts_keep_alive
+// is set.
+type KeepAlive struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The client moves to another node if no message of any kind arrives for this long. 0 turns that off.
+	TimeoutMs     uint32 `protobuf:"varint,1,opt,name=timeout_ms,json=timeoutMs,proto3" json:"timeout_ms,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepAlive) Reset() {
+	*x = KeepAlive{}
+	mi := &file_holdfast_v1_operator_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepAlive) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepAlive) ProtoMessage() {}
+
+func (x *KeepAlive) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_operator_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepAlive.ProtoReflect.Descriptor instead.
+func (*KeepAlive) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *KeepAlive) GetTimeoutMs() uint32 {
+	if x != nil {
+		return x.TimeoutMs
+	}
+	return 0
+}
+
 // Hello is the first message of a stream. It is sent only once.
 type Hello struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -848,14 +911,16 @@ type Hello struct {
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
 	// Describes the client's process. Set by clients that support section 18 of the protocol. The host fills in
 	// process_id, and also `client` if that field is empty.
-	Process       *Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Process *Process `protobuf:"bytes,80,opt,name=process,proto3" json:"process,omitempty"`
+	// Set if the client supports KeepAlive.
+	AcceptsKeepAlive bool `protobuf:"varint,90,opt,name=accepts_keep_alive,json=acceptsKeepAlive,proto3" json:"accepts_keep_alive,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *Hello) Reset() {
 	*x = Hello{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[2]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -867,7 +932,7 @@ func (x *Hello) String() string {
 func (*Hello) ProtoMessage() {}
 
 func (x *Hello) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[2]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -880,7 +945,7 @@ func (x *Hello) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Hello.ProtoReflect.Descriptor instead.
 func (*Hello) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{2}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *Hello) GetProtocolVersion() uint32 {
@@ -988,6 +1053,13 @@ func (x *Hello) GetProcess() *Process {
 	return nil
 }
 
+func (x *Hello) GetAcceptsKeepAlive() bool {
+	if x != nil {
+		return x.AcceptsKeepAlive
+	}
+	return false
+}
+
 // ResumeAttempt names the attempt that the slot still holds.
 type ResumeAttempt struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -999,7 +1071,7 @@ type ResumeAttempt struct {
 
 func (x *ResumeAttempt) Reset() {
 	*x = ResumeAttempt{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[3]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1011,7 +1083,7 @@ func (x *ResumeAttempt) String() string {
 func (*ResumeAttempt) ProtoMessage() {}
 
 func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[3]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1024,7 +1096,7 @@ func (x *ResumeAttempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeAttempt.ProtoReflect.Descriptor instead.
 func (*ResumeAttempt) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{3}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ResumeAttempt) GetAttempt() uint64 {
@@ -1059,7 +1131,7 @@ type Welcome struct {
 
 func (x *Welcome) Reset() {
 	*x = Welcome{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[4]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1071,7 +1143,7 @@ func (x *Welcome) String() string {
 func (*Welcome) ProtoMessage() {}
 
 func (x *Welcome) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[4]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1084,7 +1156,7 @@ func (x *Welcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Welcome.ProtoReflect.Descriptor instead.
 func (*Welcome) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{4}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *Welcome) GetSessionId() string {
@@ -1183,7 +1255,7 @@ type DiscoverSplits struct {
 
 func (x *DiscoverSplits) Reset() {
 	*x = DiscoverSplits{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[5]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1195,7 +1267,7 @@ func (x *DiscoverSplits) String() string {
 func (*DiscoverSplits) ProtoMessage() {}
 
 func (x *DiscoverSplits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[5]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1208,7 +1280,7 @@ func (x *DiscoverSplits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscoverSplits.ProtoReflect.Descriptor instead.
 func (*DiscoverSplits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{5}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *DiscoverSplits) GetOperatorUid() string {
@@ -1278,7 +1350,7 @@ type SplitsFound struct {
 
 func (x *SplitsFound) Reset() {
 	*x = SplitsFound{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[6]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1290,7 +1362,7 @@ func (x *SplitsFound) String() string {
 func (*SplitsFound) ProtoMessage() {}
 
 func (x *SplitsFound) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[6]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1303,7 +1375,7 @@ func (x *SplitsFound) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitsFound.ProtoReflect.Descriptor instead.
 func (*SplitsFound) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{6}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SplitsFound) GetOperatorUid() string {
@@ -1360,7 +1432,7 @@ type CreatedTopic struct {
 
 func (x *CreatedTopic) Reset() {
 	*x = CreatedTopic{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1372,7 +1444,7 @@ func (x *CreatedTopic) String() string {
 func (*CreatedTopic) ProtoMessage() {}
 
 func (x *CreatedTopic) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[7]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1385,7 +1457,7 @@ func (x *CreatedTopic) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreatedTopic.ProtoReflect.Descriptor instead.
 func (*CreatedTopic) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{7}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreatedTopic) GetTopic() string {
@@ -1424,7 +1496,7 @@ type Split struct {
 
 func (x *Split) Reset() {
 	*x = Split{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1436,7 +1508,7 @@ func (x *Split) String() string {
 func (*Split) ProtoMessage() {}
 
 func (x *Split) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[8]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1449,7 +1521,7 @@ func (x *Split) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Split.ProtoReflect.Descriptor instead.
 func (*Split) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{8}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Split) GetTopic() string {
@@ -1514,7 +1586,7 @@ type AddSplits struct {
 
 func (x *AddSplits) Reset() {
 	*x = AddSplits{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1598,7 @@ func (x *AddSplits) String() string {
 func (*AddSplits) ProtoMessage() {}
 
 func (x *AddSplits) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[9]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1611,7 @@ func (x *AddSplits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddSplits.ProtoReflect.Descriptor instead.
 func (*AddSplits) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{9}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *AddSplits) GetFencingToken() uint64 {
@@ -1573,7 +1645,7 @@ type Heartbeat struct {
 
 func (x *Heartbeat) Reset() {
 	*x = Heartbeat{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1585,7 +1657,7 @@ func (x *Heartbeat) String() string {
 func (*Heartbeat) ProtoMessage() {}
 
 func (x *Heartbeat) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[10]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1598,7 +1670,7 @@ func (x *Heartbeat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
 func (*Heartbeat) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{10}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *Heartbeat) GetSequence() uint64 {
@@ -1650,7 +1722,7 @@ type Peek struct {
 
 func (x *Peek) Reset() {
 	*x = Peek{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +1734,7 @@ func (x *Peek) String() string {
 func (*Peek) ProtoMessage() {}
 
 func (x *Peek) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[11]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +1747,7 @@ func (x *Peek) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Peek.ProtoReflect.Descriptor instead.
 func (*Peek) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{11}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Peek) GetOperator() string {
@@ -1713,7 +1785,7 @@ type RecordPlace struct {
 
 func (x *RecordPlace) Reset() {
 	*x = RecordPlace{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1725,7 +1797,7 @@ func (x *RecordPlace) String() string {
 func (*RecordPlace) ProtoMessage() {}
 
 func (x *RecordPlace) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[12]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1738,7 +1810,7 @@ func (x *RecordPlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordPlace.ProtoReflect.Descriptor instead.
 func (*RecordPlace) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{12}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *RecordPlace) GetTopic() string {
@@ -1801,7 +1873,7 @@ type SourceProgress struct {
 
 func (x *SourceProgress) Reset() {
 	*x = SourceProgress{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1813,7 +1885,7 @@ func (x *SourceProgress) String() string {
 func (*SourceProgress) ProtoMessage() {}
 
 func (x *SourceProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[13]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1826,7 +1898,7 @@ func (x *SourceProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceProgress.ProtoReflect.Descriptor instead.
 func (*SourceProgress) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{13}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *SourceProgress) GetAttempt() uint64 {
@@ -1928,7 +2000,7 @@ type TaskTimes struct {
 
 func (x *TaskTimes) Reset() {
 	*x = TaskTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1940,7 +2012,7 @@ func (x *TaskTimes) String() string {
 func (*TaskTimes) ProtoMessage() {}
 
 func (x *TaskTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[14]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1953,7 +2025,7 @@ func (x *TaskTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TaskTimes.ProtoReflect.Descriptor instead.
 func (*TaskTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{14}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *TaskTimes) GetBusyMs() uint64 {
@@ -1986,7 +2058,7 @@ type HeartbeatEcho struct {
 
 func (x *HeartbeatEcho) Reset() {
 	*x = HeartbeatEcho{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2070,7 @@ func (x *HeartbeatEcho) String() string {
 func (*HeartbeatEcho) ProtoMessage() {}
 
 func (x *HeartbeatEcho) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[15]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2083,7 @@ func (x *HeartbeatEcho) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeartbeatEcho.ProtoReflect.Descriptor instead.
 func (*HeartbeatEcho) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{15}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *HeartbeatEcho) GetSequence() uint64 {
@@ -2105,7 +2177,7 @@ type Assign struct {
 
 func (x *Assign) Reset() {
 	*x = Assign{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2117,7 +2189,7 @@ func (x *Assign) String() string {
 func (*Assign) ProtoMessage() {}
 
 func (x *Assign) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[16]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2130,7 +2202,7 @@ func (x *Assign) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Assign.ProtoReflect.Descriptor instead.
 func (*Assign) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{16}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Assign) GetFencingToken() uint64 {
@@ -2404,7 +2476,7 @@ type ClosedWindows struct {
 
 func (x *ClosedWindows) Reset() {
 	*x = ClosedWindows{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2416,7 +2488,7 @@ func (x *ClosedWindows) String() string {
 func (*ClosedWindows) ProtoMessage() {}
 
 func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[17]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2429,7 +2501,7 @@ func (x *ClosedWindows) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ClosedWindows.ProtoReflect.Descriptor instead.
 func (*ClosedWindows) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{17}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ClosedWindows) GetOperatorUid() string {
@@ -2485,7 +2557,7 @@ type EdgeId struct {
 
 func (x *EdgeId) Reset() {
 	*x = EdgeId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2497,7 +2569,7 @@ func (x *EdgeId) String() string {
 func (*EdgeId) ProtoMessage() {}
 
 func (x *EdgeId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[18]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2510,7 +2582,7 @@ func (x *EdgeId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EdgeId.ProtoReflect.Descriptor instead.
 func (*EdgeId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{18}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *EdgeId) GetId() uint32 {
@@ -2568,7 +2640,7 @@ type RestoredOperatorState struct {
 
 func (x *RestoredOperatorState) Reset() {
 	*x = RestoredOperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2580,7 +2652,7 @@ func (x *RestoredOperatorState) String() string {
 func (*RestoredOperatorState) ProtoMessage() {}
 
 func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[19]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2593,7 +2665,7 @@ func (x *RestoredOperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredOperatorState.ProtoReflect.Descriptor instead.
 func (*RestoredOperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{19}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RestoredOperatorState) GetFencingToken() uint64 {
@@ -2623,7 +2695,7 @@ type OperatorState struct {
 
 func (x *OperatorState) Reset() {
 	*x = OperatorState{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2635,7 +2707,7 @@ func (x *OperatorState) String() string {
 func (*OperatorState) ProtoMessage() {}
 
 func (x *OperatorState) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[20]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2648,7 +2720,7 @@ func (x *OperatorState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OperatorState.ProtoReflect.Descriptor instead.
 func (*OperatorState) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{20}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *OperatorState) GetOperatorUid() string {
@@ -2683,7 +2755,7 @@ type SinkId struct {
 
 func (x *SinkId) Reset() {
 	*x = SinkId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2695,7 +2767,7 @@ func (x *SinkId) String() string {
 func (*SinkId) ProtoMessage() {}
 
 func (x *SinkId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[21]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2708,7 +2780,7 @@ func (x *SinkId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkId.ProtoReflect.Descriptor instead.
 func (*SinkId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{21}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *SinkId) GetOperatorUid() string {
@@ -2737,7 +2809,7 @@ type StateId struct {
 
 func (x *StateId) Reset() {
 	*x = StateId{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2749,7 +2821,7 @@ func (x *StateId) String() string {
 func (*StateId) ProtoMessage() {}
 
 func (x *StateId) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[22]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2762,7 +2834,7 @@ func (x *StateId) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateId.ProtoReflect.Descriptor instead.
 func (*StateId) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{22}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *StateId) GetOperatorUid() string {
@@ -2800,7 +2872,7 @@ type Resume struct {
 
 func (x *Resume) Reset() {
 	*x = Resume{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +2884,7 @@ func (x *Resume) String() string {
 func (*Resume) ProtoMessage() {}
 
 func (x *Resume) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[23]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +2897,7 @@ func (x *Resume) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Resume.ProtoReflect.Descriptor instead.
 func (*Resume) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{23}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Resume) GetFencingToken() uint64 {
@@ -2868,7 +2940,7 @@ type Get struct {
 
 func (x *Get) Reset() {
 	*x = Get{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2880,7 +2952,7 @@ func (x *Get) String() string {
 func (*Get) ProtoMessage() {}
 
 func (x *Get) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[24]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2893,7 +2965,7 @@ func (x *Get) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Get.ProtoReflect.Descriptor instead.
 func (*Get) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{24}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Get) GetFencingToken() uint64 {
@@ -2943,7 +3015,7 @@ type KeySection struct {
 
 func (x *KeySection) Reset() {
 	*x = KeySection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2955,7 +3027,7 @@ func (x *KeySection) String() string {
 func (*KeySection) ProtoMessage() {}
 
 func (x *KeySection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[25]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2968,7 +3040,7 @@ func (x *KeySection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeySection.ProtoReflect.Descriptor instead.
 func (*KeySection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{25}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *KeySection) GetStateId() uint32 {
@@ -3049,7 +3121,7 @@ type DueTimers struct {
 
 func (x *DueTimers) Reset() {
 	*x = DueTimers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3061,7 +3133,7 @@ func (x *DueTimers) String() string {
 func (*DueTimers) ProtoMessage() {}
 
 func (x *DueTimers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[26]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3074,7 +3146,7 @@ func (x *DueTimers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DueTimers.ProtoReflect.Descriptor instead.
 func (*DueTimers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{26}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DueTimers) GetUntilMs() int64 {
@@ -3114,7 +3186,7 @@ type Values struct {
 
 func (x *Values) Reset() {
 	*x = Values{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3126,7 +3198,7 @@ func (x *Values) String() string {
 func (*Values) ProtoMessage() {}
 
 func (x *Values) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[27]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3139,7 +3211,7 @@ func (x *Values) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Values.ProtoReflect.Descriptor instead.
 func (*Values) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{27}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Values) GetFencingToken() uint64 {
@@ -3200,7 +3272,7 @@ type ValueSection struct {
 
 func (x *ValueSection) Reset() {
 	*x = ValueSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3212,7 +3284,7 @@ func (x *ValueSection) String() string {
 func (*ValueSection) ProtoMessage() {}
 
 func (x *ValueSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[28]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3225,7 +3297,7 @@ func (x *ValueSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ValueSection.ProtoReflect.Descriptor instead.
 func (*ValueSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{28}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ValueSection) GetStateId() uint32 {
@@ -3295,7 +3367,7 @@ type ListedKeys struct {
 
 func (x *ListedKeys) Reset() {
 	*x = ListedKeys{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3307,7 +3379,7 @@ func (x *ListedKeys) String() string {
 func (*ListedKeys) ProtoMessage() {}
 
 func (x *ListedKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[29]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3320,7 +3392,7 @@ func (x *ListedKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedKeys.ProtoReflect.Descriptor instead.
 func (*ListedKeys) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{29}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ListedKeys) GetLengths() []uint32 {
@@ -3374,7 +3446,7 @@ type Timers struct {
 
 func (x *Timers) Reset() {
 	*x = Timers{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3386,7 +3458,7 @@ func (x *Timers) String() string {
 func (*Timers) ProtoMessage() {}
 
 func (x *Timers) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[30]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3399,7 +3471,7 @@ func (x *Timers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timers.ProtoReflect.Descriptor instead.
 func (*Timers) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{30}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Timers) GetLengths() []uint32 {
@@ -3443,7 +3515,7 @@ type Flush struct {
 
 func (x *Flush) Reset() {
 	*x = Flush{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3455,7 +3527,7 @@ func (x *Flush) String() string {
 func (*Flush) ProtoMessage() {}
 
 func (x *Flush) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[31]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3468,7 +3540,7 @@ func (x *Flush) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Flush.ProtoReflect.Descriptor instead.
 func (*Flush) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{31}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Flush) GetFencingToken() uint64 {
@@ -3512,7 +3584,7 @@ type FlushSection struct {
 
 func (x *FlushSection) Reset() {
 	*x = FlushSection{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3524,7 +3596,7 @@ func (x *FlushSection) String() string {
 func (*FlushSection) ProtoMessage() {}
 
 func (x *FlushSection) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[32]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3537,7 +3609,7 @@ func (x *FlushSection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushSection.ProtoReflect.Descriptor instead.
 func (*FlushSection) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{32}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *FlushSection) GetStateId() uint32 {
@@ -3608,7 +3680,7 @@ type SinkOutput struct {
 
 func (x *SinkOutput) Reset() {
 	*x = SinkOutput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3620,7 +3692,7 @@ func (x *SinkOutput) String() string {
 func (*SinkOutput) ProtoMessage() {}
 
 func (x *SinkOutput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[33]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3633,7 +3705,7 @@ func (x *SinkOutput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkOutput.ProtoReflect.Descriptor instead.
 func (*SinkOutput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *SinkOutput) GetFencingToken() uint64 {
@@ -3688,7 +3760,7 @@ type Input struct {
 
 func (x *Input) Reset() {
 	*x = Input{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3700,7 +3772,7 @@ func (x *Input) String() string {
 func (*Input) ProtoMessage() {}
 
 func (x *Input) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[34]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3713,7 +3785,7 @@ func (x *Input) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Input.ProtoReflect.Descriptor instead.
 func (*Input) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Input) GetFencingToken() uint64 {
@@ -3762,7 +3834,7 @@ type InputProcessed struct {
 
 func (x *InputProcessed) Reset() {
 	*x = InputProcessed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3774,7 +3846,7 @@ func (x *InputProcessed) String() string {
 func (*InputProcessed) ProtoMessage() {}
 
 func (x *InputProcessed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[35]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3787,7 +3859,7 @@ func (x *InputProcessed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use InputProcessed.ProtoReflect.Descriptor instead.
 func (*InputProcessed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *InputProcessed) GetFencingToken() uint64 {
@@ -3835,7 +3907,7 @@ type OutputBatch struct {
 
 func (x *OutputBatch) Reset() {
 	*x = OutputBatch{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3847,7 +3919,7 @@ func (x *OutputBatch) String() string {
 func (*OutputBatch) ProtoMessage() {}
 
 func (x *OutputBatch) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[36]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3860,7 +3932,7 @@ func (x *OutputBatch) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputBatch.ProtoReflect.Descriptor instead.
 func (*OutputBatch) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *OutputBatch) GetKeyLengths() []uint32 {
@@ -3961,7 +4033,7 @@ type Origin struct {
 
 func (x *Origin) Reset() {
 	*x = Origin{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3973,7 +4045,7 @@ func (x *Origin) String() string {
 func (*Origin) ProtoMessage() {}
 
 func (x *Origin) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[37]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3986,7 +4058,7 @@ func (x *Origin) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Origin.ProtoReflect.Descriptor instead.
 func (*Origin) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Origin) GetOperatorUid() string {
@@ -4049,7 +4121,7 @@ type OutputHeaders struct {
 
 func (x *OutputHeaders) Reset() {
 	*x = OutputHeaders{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4061,7 +4133,7 @@ func (x *OutputHeaders) String() string {
 func (*OutputHeaders) ProtoMessage() {}
 
 func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[38]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4074,7 +4146,7 @@ func (x *OutputHeaders) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeaders.ProtoReflect.Descriptor instead.
 func (*OutputHeaders) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *OutputHeaders) GetRecord() uint32 {
@@ -4102,7 +4174,7 @@ type OutputHeader struct {
 
 func (x *OutputHeader) Reset() {
 	*x = OutputHeader{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4114,7 +4186,7 @@ func (x *OutputHeader) String() string {
 func (*OutputHeader) ProtoMessage() {}
 
 func (x *OutputHeader) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[39]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4127,7 +4199,7 @@ func (x *OutputHeader) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OutputHeader.ProtoReflect.Descriptor instead.
 func (*OutputHeader) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *OutputHeader) GetKey() string {
@@ -4155,7 +4227,7 @@ type SinkAck struct {
 
 func (x *SinkAck) Reset() {
 	*x = SinkAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4167,7 +4239,7 @@ func (x *SinkAck) String() string {
 func (*SinkAck) ProtoMessage() {}
 
 func (x *SinkAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[40]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4180,7 +4252,7 @@ func (x *SinkAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkAck.ProtoReflect.Descriptor instead.
 func (*SinkAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *SinkAck) GetFencingToken() uint64 {
@@ -4210,7 +4282,7 @@ type FlushAck struct {
 
 func (x *FlushAck) Reset() {
 	*x = FlushAck{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4222,7 +4294,7 @@ func (x *FlushAck) String() string {
 func (*FlushAck) ProtoMessage() {}
 
 func (x *FlushAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[41]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4235,7 +4307,7 @@ func (x *FlushAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FlushAck.ProtoReflect.Descriptor instead.
 func (*FlushAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *FlushAck) GetFencingToken() uint64 {
@@ -4275,7 +4347,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4287,7 +4359,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[42]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4300,7 +4372,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Barrier) GetFencingToken() uint64 {
@@ -4363,7 +4435,7 @@ type BarrierPassed struct {
 
 func (x *BarrierPassed) Reset() {
 	*x = BarrierPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4375,7 +4447,7 @@ func (x *BarrierPassed) String() string {
 func (*BarrierPassed) ProtoMessage() {}
 
 func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[43]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4388,7 +4460,7 @@ func (x *BarrierPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BarrierPassed.ProtoReflect.Descriptor instead.
 func (*BarrierPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *BarrierPassed) GetFencingToken() uint64 {
@@ -4449,7 +4521,7 @@ type CheckpointReady struct {
 
 func (x *CheckpointReady) Reset() {
 	*x = CheckpointReady{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4461,7 +4533,7 @@ func (x *CheckpointReady) String() string {
 func (*CheckpointReady) ProtoMessage() {}
 
 func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[44]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4474,7 +4546,7 @@ func (x *CheckpointReady) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointReady.ProtoReflect.Descriptor instead.
 func (*CheckpointReady) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *CheckpointReady) GetFencingToken() uint64 {
@@ -4550,7 +4622,7 @@ type CheckpointComplete struct {
 
 func (x *CheckpointComplete) Reset() {
 	*x = CheckpointComplete{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4562,7 +4634,7 @@ func (x *CheckpointComplete) String() string {
 func (*CheckpointComplete) ProtoMessage() {}
 
 func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[45]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4575,7 +4647,7 @@ func (x *CheckpointComplete) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointComplete.ProtoReflect.Descriptor instead.
 func (*CheckpointComplete) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *CheckpointComplete) GetFencingToken() uint64 {
@@ -4617,7 +4689,7 @@ type CheckpointAborted struct {
 
 func (x *CheckpointAborted) Reset() {
 	*x = CheckpointAborted{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4629,7 +4701,7 @@ func (x *CheckpointAborted) String() string {
 func (*CheckpointAborted) ProtoMessage() {}
 
 func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[46]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4642,7 +4714,7 @@ func (x *CheckpointAborted) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointAborted.ProtoReflect.Descriptor instead.
 func (*CheckpointAborted) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *CheckpointAborted) GetFencingToken() uint64 {
@@ -4678,7 +4750,7 @@ type Revoke struct {
 
 func (x *Revoke) Reset() {
 	*x = Revoke{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4690,7 +4762,7 @@ func (x *Revoke) String() string {
 func (*Revoke) ProtoMessage() {}
 
 func (x *Revoke) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[47]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4703,7 +4775,7 @@ func (x *Revoke) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Revoke.ProtoReflect.Descriptor instead.
 func (*Revoke) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *Revoke) GetFencingToken() uint64 {
@@ -4732,7 +4804,7 @@ type Fenced struct {
 
 func (x *Fenced) Reset() {
 	*x = Fenced{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4744,7 +4816,7 @@ func (x *Fenced) String() string {
 func (*Fenced) ProtoMessage() {}
 
 func (x *Fenced) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[48]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4757,7 +4829,7 @@ func (x *Fenced) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fenced.ProtoReflect.Descriptor instead.
 func (*Fenced) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Fenced) GetFencingToken() uint64 {
@@ -4787,7 +4859,7 @@ type Refused struct {
 
 func (x *Refused) Reset() {
 	*x = Refused{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4799,7 +4871,7 @@ func (x *Refused) String() string {
 func (*Refused) ProtoMessage() {}
 
 func (x *Refused) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[49]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4812,7 +4884,7 @@ func (x *Refused) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Refused.ProtoReflect.Descriptor instead.
 func (*Refused) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Refused) GetFencingToken() uint64 {
@@ -4847,7 +4919,7 @@ type JobEnded struct {
 
 func (x *JobEnded) Reset() {
 	*x = JobEnded{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4859,7 +4931,7 @@ func (x *JobEnded) String() string {
 func (*JobEnded) ProtoMessage() {}
 
 func (x *JobEnded) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[50]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4872,7 +4944,7 @@ func (x *JobEnded) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEnded.ProtoReflect.Descriptor instead.
 func (*JobEnded) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *JobEnded) GetStatus() JobStatus {
@@ -4905,7 +4977,7 @@ type GoAway struct {
 
 func (x *GoAway) Reset() {
 	*x = GoAway{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4917,7 +4989,7 @@ func (x *GoAway) String() string {
 func (*GoAway) ProtoMessage() {}
 
 func (x *GoAway) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[51]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4930,7 +5002,7 @@ func (x *GoAway) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GoAway.ProtoReflect.Descriptor instead.
 func (*GoAway) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *GoAway) GetReason() *Error {
@@ -4967,7 +5039,7 @@ type Failed struct {
 
 func (x *Failed) Reset() {
 	*x = Failed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4979,7 +5051,7 @@ func (x *Failed) String() string {
 func (*Failed) ProtoMessage() {}
 
 func (x *Failed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[52]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4992,7 +5064,7 @@ func (x *Failed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failed.ProtoReflect.Descriptor instead.
 func (*Failed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *Failed) GetFencingToken() uint64 {
@@ -5029,7 +5101,7 @@ type EndOfInput struct {
 
 func (x *EndOfInput) Reset() {
 	*x = EndOfInput{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5041,7 +5113,7 @@ func (x *EndOfInput) String() string {
 func (*EndOfInput) ProtoMessage() {}
 
 func (x *EndOfInput) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[53]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5054,7 +5126,7 @@ func (x *EndOfInput) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EndOfInput.ProtoReflect.Descriptor instead.
 func (*EndOfInput) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *EndOfInput) GetFencingToken() uint64 {
@@ -5089,7 +5161,7 @@ type Finished struct {
 
 func (x *Finished) Reset() {
 	*x = Finished{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5101,7 +5173,7 @@ func (x *Finished) String() string {
 func (*Finished) ProtoMessage() {}
 
 func (x *Finished) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[54]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5114,7 +5186,7 @@ func (x *Finished) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Finished.ProtoReflect.Descriptor instead.
 func (*Finished) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Finished) GetFencingToken() uint64 {
@@ -5173,7 +5245,7 @@ type SourceTimes struct {
 
 func (x *SourceTimes) Reset() {
 	*x = SourceTimes{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5185,7 +5257,7 @@ func (x *SourceTimes) String() string {
 func (*SourceTimes) ProtoMessage() {}
 
 func (x *SourceTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[55]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5198,7 +5270,7 @@ func (x *SourceTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SourceTimes.ProtoReflect.Descriptor instead.
 func (*SourceTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *SourceTimes) GetFencingToken() uint64 {
@@ -5264,7 +5336,7 @@ type SplitTime struct {
 
 func (x *SplitTime) Reset() {
 	*x = SplitTime{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5276,7 +5348,7 @@ func (x *SplitTime) String() string {
 func (*SplitTime) ProtoMessage() {}
 
 func (x *SplitTime) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[56]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5289,7 +5361,7 @@ func (x *SplitTime) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitTime.ProtoReflect.Descriptor instead.
 func (*SplitTime) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *SplitTime) GetSplit() uint32 {
@@ -5346,6 +5418,7 @@ type Watermark struct {
 	// without this flag.
 	Pause bool `protobuf:"varint,4,opt,name=pause,proto3" json:"pause,omitempty"`
 	// For a source that follows a sink: the time that is reached once all records currently in its splits are processed.
+	// For the table of a join with waits_for_table, the id of a checkpoint takes the place of the time.
 	TimeAtEndMs *int64 `protobuf:"zigzag64,5,opt,name=time_at_end_ms,json=timeAtEndMs,proto3,oneof" json:"time_at_end_ms,omitempty"`
 	// The data time, which only records advance. It is never after time_ms, and equals time_ms if absent.
 	DataTimeMs *int64 `protobuf:"zigzag64,6,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
@@ -5359,13 +5432,16 @@ type Watermark struct {
 	// Only at the end of time, if data time ends too: the data time at which the input ended. Interval joins and as-of joins
 	// keep what a next run needs from this time on (docs/internals/protocol.md, 15.11).
 	JoinDataTimeMs *int64 `protobuf:"zigzag64,21,opt,name=join_data_time_ms,json=joinDataTimeMs,proto3,oneof" json:"join_data_time_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Only if the head of the chain is a join with waits_for_table: the join has everything that its table had when this
+	// checkpoint completed (docs/internals/protocol.md, 15.13). If absent, no value needs to wait once the table is read.
+	CoveredCheckpointId *uint64 `protobuf:"varint,22,opt,name=covered_checkpoint_id,json=coveredCheckpointId,proto3,oneof" json:"covered_checkpoint_id,omitempty"`
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Watermark) Reset() {
 	*x = Watermark{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5377,7 +5453,7 @@ func (x *Watermark) String() string {
 func (*Watermark) ProtoMessage() {}
 
 func (x *Watermark) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[57]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5390,7 +5466,7 @@ func (x *Watermark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Watermark.ProtoReflect.Descriptor instead.
 func (*Watermark) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *Watermark) GetFencingToken() uint64 {
@@ -5463,6 +5539,13 @@ func (x *Watermark) GetJoinDataTimeMs() int64 {
 	return 0
 }
 
+func (x *Watermark) GetCoveredCheckpointId() uint64 {
+	if x != nil && x.CoveredCheckpointId != nil {
+		return *x.CoveredCheckpointId
+	}
+	return 0
+}
+
 // WatermarkPassed reports that all timers that were due have fired, and that their output is sent.
 type WatermarkPassed struct {
 	state        protoimpl.MessageState `protogen:"open.v1"`
@@ -5481,7 +5564,7 @@ type WatermarkPassed struct {
 
 func (x *WatermarkPassed) Reset() {
 	*x = WatermarkPassed{}
-	mi := &file_holdfast_v1_operator_proto_msgTypes[58]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5493,7 +5576,7 @@ func (x *WatermarkPassed) String() string {
 func (*WatermarkPassed) ProtoMessage() {}
 
 func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_operator_proto_msgTypes[58]
+	mi := &file_holdfast_v1_operator_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5506,7 +5589,7 @@ func (x *WatermarkPassed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatermarkPassed.ProtoReflect.Descriptor instead.
 func (*WatermarkPassed) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_operator_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *WatermarkPassed) GetFencingToken() uint64 {
@@ -5568,7 +5651,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\fsource_times\x18\x0e \x01(\v2\x18.holdfast.v1.SourceTimesH\x00R\vsourceTimes\x12I\n" +
 	"\x10watermark_passed\x18\x0f \x01(\v2\x1c.holdfast.v1.WatermarkPassedH\x00R\x0fwatermarkPassedB\t\n" +
 	"\amessageJ\x04\b\t\x10\n" +
-	"\"\xc4\t\n" +
+	"\"\xfd\t\n" +
 	"\vHostMessage\x120\n" +
 	"\awelcome\x18\x01 \x01(\v2\x14.holdfast.v1.WelcomeH\x00R\awelcome\x12F\n" +
 	"\x0fdiscover_splits\x18\x02 \x01(\v2\x1b.holdfast.v1.DiscoverSplitsH\x00R\x0ediscoverSplits\x12-\n" +
@@ -5592,9 +5675,14 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x05input\x18\n" +
 	" \x01(\v2\x12.holdfast.v1.InputH\x00R\x05input\x126\n" +
 	"\twatermark\x18\x15 \x01(\v2\x16.holdfast.v1.WatermarkH\x00R\twatermark\x12'\n" +
-	"\x04peek\x18\x16 \x01(\v2\x11.holdfast.v1.PeekH\x00R\x04peekB\t\n" +
+	"\x04peek\x18\x16 \x01(\v2\x11.holdfast.v1.PeekH\x00R\x04peek\x127\n" +
+	"\n" +
+	"keep_alive\x18\x17 \x01(\v2\x16.holdfast.v1.KeepAliveH\x00R\tkeepAliveB\t\n" +
 	"\amessageJ\x04\b\t\x10\n" +
-	"\"\xbd\x04\n" +
+	"\"*\n" +
+	"\tKeepAlive\x12\x1d\n" +
+	"\n" +
+	"timeout_ms\x18\x01 \x01(\rR\ttimeoutMs\"\xeb\x04\n" +
 	"\x05Hello\x12)\n" +
 	"\x10protocol_version\x18\x01 \x01(\rR\x0fprotocolVersion\x12\x1f\n" +
 	"\vclient_name\x18\x02 \x01(\tR\n" +
@@ -5615,7 +5703,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"task_slots\x18\x1e \x01(\rH\x00R\ttaskSlots\x88\x01\x01\x12\x18\n" +
 	"\arelease\x18\x15 \x01(\tR\arelease\x12!\n" +
 	"\faccepts_time\x18\x16 \x01(\bR\vacceptsTime\x12.\n" +
-	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocessB\r\n" +
+	"\aprocess\x18P \x01(\v2\x14.holdfast.v1.ProcessR\aprocess\x12,\n" +
+	"\x12accepts_keep_alive\x18Z \x01(\bR\x10acceptsKeepAliveB\r\n" +
 	"\v_task_slots\")\n" +
 	"\rResumeAttempt\x12\x18\n" +
 	"\aattempt\x18\x01 \x01(\x04R\aattempt\"\xf3\x02\n" +
@@ -6001,7 +6090,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\tunordered\x18\x05 \x01(\bR\tunordered\x12\x16\n" +
 	"\x06vacant\x18\x06 \x01(\bR\x06vacantB\x13\n" +
 	"\x11_max_timestamp_msB\x14\n" +
-	"\x12_data_timestamp_ms\"\xa2\x03\n" +
+	"\x12_data_timestamp_ms\"\xf5\x03\n" +
 	"\tWatermark\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
@@ -6013,10 +6102,12 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x0etables_loading\x18\a \x01(\bR\rtablesLoading\x12!\n" +
 	"\ftables_ended\x18\b \x01(\bR\vtablesEnded\x12(\n" +
 	"\x10state_near_limit\x18\x14 \x01(\bR\x0estateNearLimit\x12.\n" +
-	"\x11join_data_time_ms\x18\x15 \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01B\x11\n" +
+	"\x11join_data_time_ms\x18\x15 \x01(\x12H\x02R\x0ejoinDataTimeMs\x88\x01\x01\x127\n" +
+	"\x15covered_checkpoint_id\x18\x16 \x01(\x04H\x03R\x13coveredCheckpointId\x88\x01\x01B\x11\n" +
 	"\x0f_time_at_end_msB\x0f\n" +
 	"\r_data_time_msB\x14\n" +
-	"\x12_join_data_time_ms\"\xc5\x01\n" +
+	"\x12_join_data_time_msB\x18\n" +
+	"\x16_covered_checkpoint_id\"\xc5\x01\n" +
 	"\x0fWatermarkPassed\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x17\n" +
 	"\atime_ms\x18\x02 \x01(\x12R\x06timeMs\x12\x12\n" +
@@ -6056,189 +6147,191 @@ func file_holdfast_v1_operator_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_operator_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 60)
+var file_holdfast_v1_operator_proto_msgTypes = make([]protoimpl.MessageInfo, 61)
 var file_holdfast_v1_operator_proto_goTypes = []any{
 	(FlushOp)(0),                  // 0: holdfast.v1.FlushOp
 	(FailureClass)(0),             // 1: holdfast.v1.FailureClass
 	(*OperatorMessage)(nil),       // 2: holdfast.v1.OperatorMessage
 	(*HostMessage)(nil),           // 3: holdfast.v1.HostMessage
-	(*Hello)(nil),                 // 4: holdfast.v1.Hello
-	(*ResumeAttempt)(nil),         // 5: holdfast.v1.ResumeAttempt
-	(*Welcome)(nil),               // 6: holdfast.v1.Welcome
-	(*DiscoverSplits)(nil),        // 7: holdfast.v1.DiscoverSplits
-	(*SplitsFound)(nil),           // 8: holdfast.v1.SplitsFound
-	(*CreatedTopic)(nil),          // 9: holdfast.v1.CreatedTopic
-	(*Split)(nil),                 // 10: holdfast.v1.Split
-	(*AddSplits)(nil),             // 11: holdfast.v1.AddSplits
-	(*Heartbeat)(nil),             // 12: holdfast.v1.Heartbeat
-	(*Peek)(nil),                  // 13: holdfast.v1.Peek
-	(*RecordPlace)(nil),           // 14: holdfast.v1.RecordPlace
-	(*SourceProgress)(nil),        // 15: holdfast.v1.SourceProgress
-	(*TaskTimes)(nil),             // 16: holdfast.v1.TaskTimes
-	(*HeartbeatEcho)(nil),         // 17: holdfast.v1.HeartbeatEcho
-	(*Assign)(nil),                // 18: holdfast.v1.Assign
-	(*ClosedWindows)(nil),         // 19: holdfast.v1.ClosedWindows
-	(*EdgeId)(nil),                // 20: holdfast.v1.EdgeId
-	(*RestoredOperatorState)(nil), // 21: holdfast.v1.RestoredOperatorState
-	(*OperatorState)(nil),         // 22: holdfast.v1.OperatorState
-	(*SinkId)(nil),                // 23: holdfast.v1.SinkId
-	(*StateId)(nil),               // 24: holdfast.v1.StateId
-	(*Resume)(nil),                // 25: holdfast.v1.Resume
-	(*Get)(nil),                   // 26: holdfast.v1.Get
-	(*KeySection)(nil),            // 27: holdfast.v1.KeySection
-	(*DueTimers)(nil),             // 28: holdfast.v1.DueTimers
-	(*Values)(nil),                // 29: holdfast.v1.Values
-	(*ValueSection)(nil),          // 30: holdfast.v1.ValueSection
-	(*ListedKeys)(nil),            // 31: holdfast.v1.ListedKeys
-	(*Timers)(nil),                // 32: holdfast.v1.Timers
-	(*Flush)(nil),                 // 33: holdfast.v1.Flush
-	(*FlushSection)(nil),          // 34: holdfast.v1.FlushSection
-	(*SinkOutput)(nil),            // 35: holdfast.v1.SinkOutput
-	(*Input)(nil),                 // 36: holdfast.v1.Input
-	(*InputProcessed)(nil),        // 37: holdfast.v1.InputProcessed
-	(*OutputBatch)(nil),           // 38: holdfast.v1.OutputBatch
-	(*Origin)(nil),                // 39: holdfast.v1.Origin
-	(*OutputHeaders)(nil),         // 40: holdfast.v1.OutputHeaders
-	(*OutputHeader)(nil),          // 41: holdfast.v1.OutputHeader
-	(*SinkAck)(nil),               // 42: holdfast.v1.SinkAck
-	(*FlushAck)(nil),              // 43: holdfast.v1.FlushAck
-	(*Barrier)(nil),               // 44: holdfast.v1.Barrier
-	(*BarrierPassed)(nil),         // 45: holdfast.v1.BarrierPassed
-	(*CheckpointReady)(nil),       // 46: holdfast.v1.CheckpointReady
-	(*CheckpointComplete)(nil),    // 47: holdfast.v1.CheckpointComplete
-	(*CheckpointAborted)(nil),     // 48: holdfast.v1.CheckpointAborted
-	(*Revoke)(nil),                // 49: holdfast.v1.Revoke
-	(*Fenced)(nil),                // 50: holdfast.v1.Fenced
-	(*Refused)(nil),               // 51: holdfast.v1.Refused
-	(*JobEnded)(nil),              // 52: holdfast.v1.JobEnded
-	(*GoAway)(nil),                // 53: holdfast.v1.GoAway
-	(*Failed)(nil),                // 54: holdfast.v1.Failed
-	(*EndOfInput)(nil),            // 55: holdfast.v1.EndOfInput
-	(*Finished)(nil),              // 56: holdfast.v1.Finished
-	(*SourceTimes)(nil),           // 57: holdfast.v1.SourceTimes
-	(*SplitTime)(nil),             // 58: holdfast.v1.SplitTime
-	(*Watermark)(nil),             // 59: holdfast.v1.Watermark
-	(*WatermarkPassed)(nil),       // 60: holdfast.v1.WatermarkPassed
-	nil,                           // 61: holdfast.v1.Assign.RestoredWatermarksMsEntry
-	(*Process)(nil),               // 62: holdfast.v1.Process
-	(*Limits)(nil),                // 63: holdfast.v1.Limits
-	(*SeekTarget)(nil),            // 64: holdfast.v1.SeekTarget
-	(*Error)(nil),                 // 65: holdfast.v1.Error
-	(*RecordSample)(nil),          // 66: holdfast.v1.RecordSample
-	(*LogLine)(nil),               // 67: holdfast.v1.LogLine
-	(*OperatorTotals)(nil),        // 68: holdfast.v1.OperatorTotals
-	(*FunctionTime)(nil),          // 69: holdfast.v1.FunctionTime
-	(*Metric)(nil),                // 70: holdfast.v1.Metric
-	(*KeyType)(nil),               // 71: holdfast.v1.KeyType
-	(*Reading)(nil),               // 72: holdfast.v1.Reading
-	(Partitioning)(0),             // 73: holdfast.v1.Partitioning
-	(CheckpointKind)(0),           // 74: holdfast.v1.CheckpointKind
-	(BarrierThen)(0),              // 75: holdfast.v1.BarrierThen
-	(*Position)(nil),              // 76: holdfast.v1.Position
-	(JobStatus)(0),                // 77: holdfast.v1.JobStatus
+	(*KeepAlive)(nil),             // 4: holdfast.v1.KeepAlive
+	(*Hello)(nil),                 // 5: holdfast.v1.Hello
+	(*ResumeAttempt)(nil),         // 6: holdfast.v1.ResumeAttempt
+	(*Welcome)(nil),               // 7: holdfast.v1.Welcome
+	(*DiscoverSplits)(nil),        // 8: holdfast.v1.DiscoverSplits
+	(*SplitsFound)(nil),           // 9: holdfast.v1.SplitsFound
+	(*CreatedTopic)(nil),          // 10: holdfast.v1.CreatedTopic
+	(*Split)(nil),                 // 11: holdfast.v1.Split
+	(*AddSplits)(nil),             // 12: holdfast.v1.AddSplits
+	(*Heartbeat)(nil),             // 13: holdfast.v1.Heartbeat
+	(*Peek)(nil),                  // 14: holdfast.v1.Peek
+	(*RecordPlace)(nil),           // 15: holdfast.v1.RecordPlace
+	(*SourceProgress)(nil),        // 16: holdfast.v1.SourceProgress
+	(*TaskTimes)(nil),             // 17: holdfast.v1.TaskTimes
+	(*HeartbeatEcho)(nil),         // 18: holdfast.v1.HeartbeatEcho
+	(*Assign)(nil),                // 19: holdfast.v1.Assign
+	(*ClosedWindows)(nil),         // 20: holdfast.v1.ClosedWindows
+	(*EdgeId)(nil),                // 21: holdfast.v1.EdgeId
+	(*RestoredOperatorState)(nil), // 22: holdfast.v1.RestoredOperatorState
+	(*OperatorState)(nil),         // 23: holdfast.v1.OperatorState
+	(*SinkId)(nil),                // 24: holdfast.v1.SinkId
+	(*StateId)(nil),               // 25: holdfast.v1.StateId
+	(*Resume)(nil),                // 26: holdfast.v1.Resume
+	(*Get)(nil),                   // 27: holdfast.v1.Get
+	(*KeySection)(nil),            // 28: holdfast.v1.KeySection
+	(*DueTimers)(nil),             // 29: holdfast.v1.DueTimers
+	(*Values)(nil),                // 30: holdfast.v1.Values
+	(*ValueSection)(nil),          // 31: holdfast.v1.ValueSection
+	(*ListedKeys)(nil),            // 32: holdfast.v1.ListedKeys
+	(*Timers)(nil),                // 33: holdfast.v1.Timers
+	(*Flush)(nil),                 // 34: holdfast.v1.Flush
+	(*FlushSection)(nil),          // 35: holdfast.v1.FlushSection
+	(*SinkOutput)(nil),            // 36: holdfast.v1.SinkOutput
+	(*Input)(nil),                 // 37: holdfast.v1.Input
+	(*InputProcessed)(nil),        // 38: holdfast.v1.InputProcessed
+	(*OutputBatch)(nil),           // 39: holdfast.v1.OutputBatch
+	(*Origin)(nil),                // 40: holdfast.v1.Origin
+	(*OutputHeaders)(nil),         // 41: holdfast.v1.OutputHeaders
+	(*OutputHeader)(nil),          // 42: holdfast.v1.OutputHeader
+	(*SinkAck)(nil),               // 43: holdfast.v1.SinkAck
+	(*FlushAck)(nil),              // 44: holdfast.v1.FlushAck
+	(*Barrier)(nil),               // 45: holdfast.v1.Barrier
+	(*BarrierPassed)(nil),         // 46: holdfast.v1.BarrierPassed
+	(*CheckpointReady)(nil),       // 47: holdfast.v1.CheckpointReady
+	(*CheckpointComplete)(nil),    // 48: holdfast.v1.CheckpointComplete
+	(*CheckpointAborted)(nil),     // 49: holdfast.v1.CheckpointAborted
+	(*Revoke)(nil),                // 50: holdfast.v1.Revoke
+	(*Fenced)(nil),                // 51: holdfast.v1.Fenced
+	(*Refused)(nil),               // 52: holdfast.v1.Refused
+	(*JobEnded)(nil),              // 53: holdfast.v1.JobEnded
+	(*GoAway)(nil),                // 54: holdfast.v1.GoAway
+	(*Failed)(nil),                // 55: holdfast.v1.Failed
+	(*EndOfInput)(nil),            // 56: holdfast.v1.EndOfInput
+	(*Finished)(nil),              // 57: holdfast.v1.Finished
+	(*SourceTimes)(nil),           // 58: holdfast.v1.SourceTimes
+	(*SplitTime)(nil),             // 59: holdfast.v1.SplitTime
+	(*Watermark)(nil),             // 60: holdfast.v1.Watermark
+	(*WatermarkPassed)(nil),       // 61: holdfast.v1.WatermarkPassed
+	nil,                           // 62: holdfast.v1.Assign.RestoredWatermarksMsEntry
+	(*Process)(nil),               // 63: holdfast.v1.Process
+	(*Limits)(nil),                // 64: holdfast.v1.Limits
+	(*SeekTarget)(nil),            // 65: holdfast.v1.SeekTarget
+	(*Error)(nil),                 // 66: holdfast.v1.Error
+	(*RecordSample)(nil),          // 67: holdfast.v1.RecordSample
+	(*LogLine)(nil),               // 68: holdfast.v1.LogLine
+	(*OperatorTotals)(nil),        // 69: holdfast.v1.OperatorTotals
+	(*FunctionTime)(nil),          // 70: holdfast.v1.FunctionTime
+	(*Metric)(nil),                // 71: holdfast.v1.Metric
+	(*KeyType)(nil),               // 72: holdfast.v1.KeyType
+	(*Reading)(nil),               // 73: holdfast.v1.Reading
+	(Partitioning)(0),             // 74: holdfast.v1.Partitioning
+	(CheckpointKind)(0),           // 75: holdfast.v1.CheckpointKind
+	(BarrierThen)(0),              // 76: holdfast.v1.BarrierThen
+	(*Position)(nil),              // 77: holdfast.v1.Position
+	(JobStatus)(0),                // 78: holdfast.v1.JobStatus
 }
 var file_holdfast_v1_operator_proto_depIdxs = []int32{
-	4,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
-	8,  // 1: holdfast.v1.OperatorMessage.splits_found:type_name -> holdfast.v1.SplitsFound
-	12, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
-	26, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
-	33, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
-	35, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
-	45, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
-	46, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
-	54, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
-	56, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
-	55, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
-	37, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
-	57, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
-	60, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
-	6,  // 14: holdfast.v1.HostMessage.welcome:type_name -> holdfast.v1.Welcome
-	7,  // 15: holdfast.v1.HostMessage.discover_splits:type_name -> holdfast.v1.DiscoverSplits
-	18, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
-	25, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
-	11, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
-	17, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
-	29, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
-	43, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
-	44, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
-	47, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
-	48, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
-	49, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
-	50, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
-	51, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
-	52, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
-	53, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
-	21, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
-	42, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
-	36, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
-	59, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
-	13, // 34: holdfast.v1.HostMessage.peek:type_name -> holdfast.v1.Peek
-	5,  // 35: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
-	62, // 36: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
-	63, // 37: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
-	10, // 38: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
-	64, // 39: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
-	10, // 40: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
-	65, // 41: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
-	9,  // 42: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
-	10, // 43: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
-	15, // 44: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
-	14, // 45: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
-	66, // 46: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
-	67, // 47: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
-	16, // 48: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
-	68, // 49: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
-	69, // 50: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
-	70, // 51: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
-	10, // 52: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
-	24, // 53: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
-	23, // 54: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
-	14, // 55: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
-	20, // 56: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
-	20, // 57: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
-	71, // 58: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
-	19, // 59: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
-	72, // 60: holdfast.v1.Assign.readings:type_name -> holdfast.v1.Reading
-	61, // 61: holdfast.v1.Assign.restored_watermarks_ms:type_name -> holdfast.v1.Assign.RestoredWatermarksMsEntry
-	73, // 62: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
-	22, // 63: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
-	27, // 64: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
-	28, // 65: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
-	30, // 66: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
-	32, // 67: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
-	31, // 68: holdfast.v1.ValueSection.listed:type_name -> holdfast.v1.ListedKeys
-	34, // 69: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
-	38, // 70: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
-	38, // 71: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
-	40, // 72: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
-	39, // 73: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
-	41, // 74: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
-	74, // 75: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
-	75, // 76: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
-	76, // 77: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
-	22, // 78: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
-	65, // 79: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
-	71, // 80: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
-	68, // 81: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
-	65, // 82: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
-	65, // 83: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
-	65, // 84: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
-	77, // 85: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
-	65, // 86: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
-	65, // 87: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
-	1,  // 88: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
-	65, // 89: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
-	76, // 90: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
-	22, // 91: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
-	68, // 92: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
-	58, // 93: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 94: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 95: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	95, // [95:96] is the sub-list for method output_type
-	94, // [94:95] is the sub-list for method input_type
-	94, // [94:94] is the sub-list for extension type_name
-	94, // [94:94] is the sub-list for extension extendee
-	0,  // [0:94] is the sub-list for field type_name
+	5,  // 0: holdfast.v1.OperatorMessage.hello:type_name -> holdfast.v1.Hello
+	9,  // 1: holdfast.v1.OperatorMessage.splits_found:type_name -> holdfast.v1.SplitsFound
+	13, // 2: holdfast.v1.OperatorMessage.heartbeat:type_name -> holdfast.v1.Heartbeat
+	27, // 3: holdfast.v1.OperatorMessage.get:type_name -> holdfast.v1.Get
+	34, // 4: holdfast.v1.OperatorMessage.flush:type_name -> holdfast.v1.Flush
+	36, // 5: holdfast.v1.OperatorMessage.sink_output:type_name -> holdfast.v1.SinkOutput
+	46, // 6: holdfast.v1.OperatorMessage.barrier_passed:type_name -> holdfast.v1.BarrierPassed
+	47, // 7: holdfast.v1.OperatorMessage.checkpoint_ready:type_name -> holdfast.v1.CheckpointReady
+	55, // 8: holdfast.v1.OperatorMessage.failed:type_name -> holdfast.v1.Failed
+	57, // 9: holdfast.v1.OperatorMessage.finished:type_name -> holdfast.v1.Finished
+	56, // 10: holdfast.v1.OperatorMessage.end_of_input:type_name -> holdfast.v1.EndOfInput
+	38, // 11: holdfast.v1.OperatorMessage.input_processed:type_name -> holdfast.v1.InputProcessed
+	58, // 12: holdfast.v1.OperatorMessage.source_times:type_name -> holdfast.v1.SourceTimes
+	61, // 13: holdfast.v1.OperatorMessage.watermark_passed:type_name -> holdfast.v1.WatermarkPassed
+	7,  // 14: holdfast.v1.HostMessage.welcome:type_name -> holdfast.v1.Welcome
+	8,  // 15: holdfast.v1.HostMessage.discover_splits:type_name -> holdfast.v1.DiscoverSplits
+	19, // 16: holdfast.v1.HostMessage.assign:type_name -> holdfast.v1.Assign
+	26, // 17: holdfast.v1.HostMessage.resume:type_name -> holdfast.v1.Resume
+	12, // 18: holdfast.v1.HostMessage.add_splits:type_name -> holdfast.v1.AddSplits
+	18, // 19: holdfast.v1.HostMessage.heartbeat_echo:type_name -> holdfast.v1.HeartbeatEcho
+	30, // 20: holdfast.v1.HostMessage.values:type_name -> holdfast.v1.Values
+	44, // 21: holdfast.v1.HostMessage.flush_ack:type_name -> holdfast.v1.FlushAck
+	45, // 22: holdfast.v1.HostMessage.barrier:type_name -> holdfast.v1.Barrier
+	48, // 23: holdfast.v1.HostMessage.checkpoint_complete:type_name -> holdfast.v1.CheckpointComplete
+	49, // 24: holdfast.v1.HostMessage.checkpoint_aborted:type_name -> holdfast.v1.CheckpointAborted
+	50, // 25: holdfast.v1.HostMessage.revoke:type_name -> holdfast.v1.Revoke
+	51, // 26: holdfast.v1.HostMessage.fenced:type_name -> holdfast.v1.Fenced
+	52, // 27: holdfast.v1.HostMessage.refused:type_name -> holdfast.v1.Refused
+	53, // 28: holdfast.v1.HostMessage.job_ended:type_name -> holdfast.v1.JobEnded
+	54, // 29: holdfast.v1.HostMessage.go_away:type_name -> holdfast.v1.GoAway
+	22, // 30: holdfast.v1.HostMessage.restored_operator_state:type_name -> holdfast.v1.RestoredOperatorState
+	43, // 31: holdfast.v1.HostMessage.sink_ack:type_name -> holdfast.v1.SinkAck
+	37, // 32: holdfast.v1.HostMessage.input:type_name -> holdfast.v1.Input
+	60, // 33: holdfast.v1.HostMessage.watermark:type_name -> holdfast.v1.Watermark
+	14, // 34: holdfast.v1.HostMessage.peek:type_name -> holdfast.v1.Peek
+	4,  // 35: holdfast.v1.HostMessage.keep_alive:type_name -> holdfast.v1.KeepAlive
+	6,  // 36: holdfast.v1.Hello.resume:type_name -> holdfast.v1.ResumeAttempt
+	63, // 37: holdfast.v1.Hello.process:type_name -> holdfast.v1.Process
+	64, // 38: holdfast.v1.Welcome.limits:type_name -> holdfast.v1.Limits
+	11, // 39: holdfast.v1.DiscoverSplits.known:type_name -> holdfast.v1.Split
+	65, // 40: holdfast.v1.DiscoverSplits.sought:type_name -> holdfast.v1.SeekTarget
+	11, // 41: holdfast.v1.SplitsFound.splits:type_name -> holdfast.v1.Split
+	66, // 42: holdfast.v1.SplitsFound.error:type_name -> holdfast.v1.Error
+	10, // 43: holdfast.v1.SplitsFound.created_topics:type_name -> holdfast.v1.CreatedTopic
+	11, // 44: holdfast.v1.AddSplits.splits:type_name -> holdfast.v1.Split
+	16, // 45: holdfast.v1.Heartbeat.source:type_name -> holdfast.v1.SourceProgress
+	15, // 46: holdfast.v1.Heartbeat.in_hand:type_name -> holdfast.v1.RecordPlace
+	67, // 47: holdfast.v1.Heartbeat.samples:type_name -> holdfast.v1.RecordSample
+	68, // 48: holdfast.v1.Heartbeat.log_lines:type_name -> holdfast.v1.LogLine
+	17, // 49: holdfast.v1.SourceProgress.times:type_name -> holdfast.v1.TaskTimes
+	69, // 50: holdfast.v1.SourceProgress.totals:type_name -> holdfast.v1.OperatorTotals
+	70, // 51: holdfast.v1.SourceProgress.functions:type_name -> holdfast.v1.FunctionTime
+	71, // 52: holdfast.v1.SourceProgress.metrics:type_name -> holdfast.v1.Metric
+	11, // 53: holdfast.v1.Assign.splits:type_name -> holdfast.v1.Split
+	25, // 54: holdfast.v1.Assign.state_ids:type_name -> holdfast.v1.StateId
+	24, // 55: holdfast.v1.Assign.sinks:type_name -> holdfast.v1.SinkId
+	15, // 56: holdfast.v1.Assign.failed_records:type_name -> holdfast.v1.RecordPlace
+	21, // 57: holdfast.v1.Assign.inputs:type_name -> holdfast.v1.EdgeId
+	21, // 58: holdfast.v1.Assign.outputs:type_name -> holdfast.v1.EdgeId
+	72, // 59: holdfast.v1.Assign.key_types:type_name -> holdfast.v1.KeyType
+	20, // 60: holdfast.v1.Assign.closed_windows:type_name -> holdfast.v1.ClosedWindows
+	73, // 61: holdfast.v1.Assign.readings:type_name -> holdfast.v1.Reading
+	62, // 62: holdfast.v1.Assign.restored_watermarks_ms:type_name -> holdfast.v1.Assign.RestoredWatermarksMsEntry
+	74, // 63: holdfast.v1.EdgeId.partitioning:type_name -> holdfast.v1.Partitioning
+	23, // 64: holdfast.v1.RestoredOperatorState.states:type_name -> holdfast.v1.OperatorState
+	28, // 65: holdfast.v1.Get.sections:type_name -> holdfast.v1.KeySection
+	29, // 66: holdfast.v1.KeySection.due:type_name -> holdfast.v1.DueTimers
+	31, // 67: holdfast.v1.Values.sections:type_name -> holdfast.v1.ValueSection
+	33, // 68: holdfast.v1.ValueSection.timers:type_name -> holdfast.v1.Timers
+	32, // 69: holdfast.v1.ValueSection.listed:type_name -> holdfast.v1.ListedKeys
+	35, // 70: holdfast.v1.Flush.sections:type_name -> holdfast.v1.FlushSection
+	39, // 71: holdfast.v1.SinkOutput.batch:type_name -> holdfast.v1.OutputBatch
+	39, // 72: holdfast.v1.Input.batch:type_name -> holdfast.v1.OutputBatch
+	41, // 73: holdfast.v1.OutputBatch.headers:type_name -> holdfast.v1.OutputHeaders
+	40, // 74: holdfast.v1.OutputBatch.origins:type_name -> holdfast.v1.Origin
+	42, // 75: holdfast.v1.OutputHeaders.headers:type_name -> holdfast.v1.OutputHeader
+	75, // 76: holdfast.v1.Barrier.kind:type_name -> holdfast.v1.CheckpointKind
+	76, // 77: holdfast.v1.Barrier.then:type_name -> holdfast.v1.BarrierThen
+	77, // 78: holdfast.v1.CheckpointReady.positions:type_name -> holdfast.v1.Position
+	23, // 79: holdfast.v1.CheckpointReady.operator_states:type_name -> holdfast.v1.OperatorState
+	66, // 80: holdfast.v1.CheckpointReady.declined:type_name -> holdfast.v1.Error
+	72, // 81: holdfast.v1.CheckpointReady.key_types:type_name -> holdfast.v1.KeyType
+	69, // 82: holdfast.v1.CheckpointReady.totals:type_name -> holdfast.v1.OperatorTotals
+	66, // 83: holdfast.v1.CheckpointAborted.reason:type_name -> holdfast.v1.Error
+	66, // 84: holdfast.v1.Revoke.reason:type_name -> holdfast.v1.Error
+	66, // 85: holdfast.v1.Refused.error:type_name -> holdfast.v1.Error
+	78, // 86: holdfast.v1.JobEnded.status:type_name -> holdfast.v1.JobStatus
+	66, // 87: holdfast.v1.JobEnded.reason:type_name -> holdfast.v1.Error
+	66, // 88: holdfast.v1.GoAway.reason:type_name -> holdfast.v1.Error
+	1,  // 89: holdfast.v1.Failed.failure_class:type_name -> holdfast.v1.FailureClass
+	66, // 90: holdfast.v1.Failed.error:type_name -> holdfast.v1.Error
+	77, // 91: holdfast.v1.Finished.positions:type_name -> holdfast.v1.Position
+	23, // 92: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
+	69, // 93: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
+	59, // 94: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
+	2,  // 95: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 96: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	96, // [96:97] is the sub-list for method output_type
+	95, // [95:96] is the sub-list for method input_type
+	95, // [95:95] is the sub-list for extension type_name
+	95, // [95:95] is the sub-list for extension extendee
+	0,  // [0:95] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }
@@ -6288,29 +6381,30 @@ func file_holdfast_v1_operator_proto_init() {
 		(*HostMessage_Input)(nil),
 		(*HostMessage_Watermark)(nil),
 		(*HostMessage_Peek)(nil),
+		(*HostMessage_KeepAlive)(nil),
 	}
-	file_holdfast_v1_operator_proto_msgTypes[2].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[8].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[13].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[16].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[3].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[9].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[14].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[17].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[25].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[18].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[26].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[30].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[32].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[39].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[43].OneofWrappers = []any{}
-	file_holdfast_v1_operator_proto_msgTypes[55].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[27].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[31].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[33].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[40].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[44].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[56].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[57].OneofWrappers = []any{}
 	file_holdfast_v1_operator_proto_msgTypes[58].OneofWrappers = []any{}
+	file_holdfast_v1_operator_proto_msgTypes[59].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_operator_proto_rawDesc), len(file_holdfast_v1_operator_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   60,
+			NumMessages:   61,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -58,7 +58,7 @@ class ClusterServiceDescribeResponse(_message.Message):
     def __init__(self, cluster_id: _Optional[str] = ..., node_id: _Optional[str] = ..., leader_id: _Optional[str] = ..., term: _Optional[int] = ..., applied_index: _Optional[int] = ..., last_log_index: _Optional[int] = ..., snapshot_index: _Optional[int] = ..., members: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., limits: _Optional[_Union[Limits, _Mapping]] = ..., server_version: _Optional[str] = ..., commands_applied: _Optional[int] = ..., cluster_version: _Optional[int] = ..., metrics_address: _Optional[str] = ..., membership: _Optional[_Union[Membership, str]] = ..., peer_address: _Optional[str] = ...) -> None: ...
 
 class Member(_message.Message):
-    __slots__ = ("node_id", "name", "peer_address", "client_address", "voter", "leader", "version", "min_cluster_version", "max_cluster_version", "agent", "silent_ms")
+    __slots__ = ("node_id", "name", "peer_address", "client_address", "voter", "leader", "version", "min_cluster_version", "max_cluster_version", "agent", "silent_ms", "problems")
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     PEER_ADDRESS_FIELD_NUMBER: _ClassVar[int]
@@ -70,6 +70,7 @@ class Member(_message.Message):
     MAX_CLUSTER_VERSION_FIELD_NUMBER: _ClassVar[int]
     AGENT_FIELD_NUMBER: _ClassVar[int]
     SILENT_MS_FIELD_NUMBER: _ClassVar[int]
+    PROBLEMS_FIELD_NUMBER: _ClassVar[int]
     node_id: str
     name: str
     peer_address: str
@@ -81,7 +82,20 @@ class Member(_message.Message):
     max_cluster_version: int
     agent: bool
     silent_ms: int
-    def __init__(self, node_id: _Optional[str] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_address: _Optional[str] = ..., voter: _Optional[bool] = ..., leader: _Optional[bool] = ..., version: _Optional[str] = ..., min_cluster_version: _Optional[int] = ..., max_cluster_version: _Optional[int] = ..., agent: _Optional[bool] = ..., silent_ms: _Optional[int] = ...) -> None: ...
+    problems: _containers.RepeatedCompositeFieldContainer[NodeProblem]
+    def __init__(self, node_id: _Optional[str] = ..., name: _Optional[str] = ..., peer_address: _Optional[str] = ..., client_address: _Optional[str] = ..., voter: _Optional[bool] = ..., leader: _Optional[bool] = ..., version: _Optional[str] = ..., min_cluster_version: _Optional[int] = ..., max_cluster_version: _Optional[int] = ..., agent: _Optional[bool] = ..., silent_ms: _Optional[int] = ..., problems: _Optional[_Iterable[_Union[NodeProblem, _Mapping]]] = ...) -> None: ...
+
+class NodeProblem(_message.Message):
+    __slots__ = ("resource", "message", "remedy", "warning")
+    RESOURCE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    REMEDY_FIELD_NUMBER: _ClassVar[int]
+    WARNING_FIELD_NUMBER: _ClassVar[int]
+    resource: str
+    message: str
+    remedy: str
+    warning: bool
+    def __init__(self, resource: _Optional[str] = ..., message: _Optional[str] = ..., remedy: _Optional[str] = ..., warning: _Optional[bool] = ...) -> None: ...
 
 class Limits(_message.Message):
     __slots__ = ("message_bytes", "key_bytes", "value_bytes", "flush_bytes", "flushes_in_flight", "flush_bytes_in_flight", "get_keys", "operator_state_bytes", "outputs_in_flight")
@@ -188,6 +202,52 @@ class SaveSnapshotResponse(_message.Message):
     data: bytes
     total_bytes: int
     def __init__(self, data: _Optional[bytes] = ..., total_bytes: _Optional[int] = ...) -> None: ...
+
+class RecoverClusterRequest(_message.Message):
+    __slots__ = ("confirmation",)
+    CONFIRMATION_FIELD_NUMBER: _ClassVar[int]
+    confirmation: str
+    def __init__(self, confirmation: _Optional[str] = ...) -> None: ...
+
+class RecoverClusterResponse(_message.Message):
+    __slots__ = ("cluster_id", "survivor", "last_log_term", "last_log_index", "lost", "answering", "jobs", "confirmation", "begun")
+    CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
+    SURVIVOR_FIELD_NUMBER: _ClassVar[int]
+    LAST_LOG_TERM_FIELD_NUMBER: _ClassVar[int]
+    LAST_LOG_INDEX_FIELD_NUMBER: _ClassVar[int]
+    LOST_FIELD_NUMBER: _ClassVar[int]
+    ANSWERING_FIELD_NUMBER: _ClassVar[int]
+    JOBS_FIELD_NUMBER: _ClassVar[int]
+    CONFIRMATION_FIELD_NUMBER: _ClassVar[int]
+    BEGUN_FIELD_NUMBER: _ClassVar[int]
+    cluster_id: str
+    survivor: Member
+    last_log_term: int
+    last_log_index: int
+    lost: _containers.RepeatedCompositeFieldContainer[Member]
+    answering: _containers.RepeatedCompositeFieldContainer[Member]
+    jobs: _containers.RepeatedCompositeFieldContainer[RecoveredJob]
+    confirmation: str
+    begun: bool
+    def __init__(self, cluster_id: _Optional[str] = ..., survivor: _Optional[_Union[Member, _Mapping]] = ..., last_log_term: _Optional[int] = ..., last_log_index: _Optional[int] = ..., lost: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., answering: _Optional[_Iterable[_Union[Member, _Mapping]]] = ..., jobs: _Optional[_Iterable[_Union[RecoveredJob, _Mapping]]] = ..., confirmation: _Optional[str] = ..., begun: _Optional[bool] = ...) -> None: ...
+
+class RecoveredJob(_message.Message):
+    __slots__ = ("job_id", "name", "checkpoint_id", "checkpoint_ms", "state_lost", "newer_checkpoint", "storage_error")
+    JOB_ID_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
+    CHECKPOINT_MS_FIELD_NUMBER: _ClassVar[int]
+    STATE_LOST_FIELD_NUMBER: _ClassVar[int]
+    NEWER_CHECKPOINT_FIELD_NUMBER: _ClassVar[int]
+    STORAGE_ERROR_FIELD_NUMBER: _ClassVar[int]
+    job_id: str
+    name: str
+    checkpoint_id: int
+    checkpoint_ms: int
+    state_lost: bool
+    newer_checkpoint: str
+    storage_error: str
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., checkpoint_id: _Optional[int] = ..., checkpoint_ms: _Optional[int] = ..., state_lost: _Optional[bool] = ..., newer_checkpoint: _Optional[str] = ..., storage_error: _Optional[str] = ...) -> None: ...
 
 class ListBackupsRequest(_message.Message):
     __slots__ = ()

@@ -450,7 +450,7 @@ class BuiltIn(_message.Message):
     def __init__(self, name: _Optional[str] = ..., properties: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class OperatorDefinition(_message.Message):
-    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms", "right_outer")
+    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms", "right_outer", "waits_for_table")
     KIND_FIELD_NUMBER: _ClassVar[int]
     WINDOWS_FIELD_NUMBER: _ClassVar[int]
     AGGREGATES_FIELD_NUMBER: _ClassVar[int]
@@ -464,6 +464,7 @@ class OperatorDefinition(_message.Message):
     WITHDRAWS_FIELD_NUMBER: _ClassVar[int]
     DATA_TIME_LAG_MS_FIELD_NUMBER: _ClassVar[int]
     RIGHT_OUTER_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_TABLE_FIELD_NUMBER: _ClassVar[int]
     kind: OperatorKind
     windows: WindowDefinition
     aggregates: _containers.RepeatedCompositeFieldContainer[AggregateDefinition]
@@ -477,7 +478,8 @@ class OperatorDefinition(_message.Message):
     withdraws: bool
     data_time_lag_ms: int
     right_outer: bool
-    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ..., withdraws: _Optional[bool] = ..., data_time_lag_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ...) -> None: ...
+    waits_for_table: bool
+    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ..., withdraws: _Optional[bool] = ..., data_time_lag_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ..., waits_for_table: _Optional[bool] = ...) -> None: ...
 
 class WindowDefinition(_message.Message):
     __slots__ = ("size_ms", "slide_ms", "offset_ms", "time_zone", "gap_ms", "count", "count_slide", "processing_time", "months")
@@ -510,7 +512,7 @@ class AggregateDefinition(_message.Message):
     def __init__(self, name: _Optional[str] = ..., kind: _Optional[str] = ...) -> None: ...
 
 class OperatorTotals(_message.Message):
-    __slots__ = ("operator_uid", "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised", "notices", "withdrawn", "held", "state_added", "state_removed")
+    __slots__ = ("operator_uid", "records_in", "records_out", "late", "late_emitted", "skipped", "dead_lettered", "revised", "notices", "withdrawn", "held", "state_added", "state_removed", "unmatched")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     RECORDS_IN_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_FIELD_NUMBER: _ClassVar[int]
@@ -524,6 +526,7 @@ class OperatorTotals(_message.Message):
     HELD_FIELD_NUMBER: _ClassVar[int]
     STATE_ADDED_FIELD_NUMBER: _ClassVar[int]
     STATE_REMOVED_FIELD_NUMBER: _ClassVar[int]
+    UNMATCHED_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     records_in: int
     records_out: int
@@ -537,7 +540,8 @@ class OperatorTotals(_message.Message):
     held: HeldOutput
     state_added: int
     state_removed: int
-    def __init__(self, operator_uid: _Optional[str] = ..., records_in: _Optional[int] = ..., records_out: _Optional[int] = ..., late: _Optional[int] = ..., late_emitted: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., revised: _Optional[int] = ..., notices: _Optional[_Iterable[_Union[Notice, _Mapping]]] = ..., withdrawn: _Optional[int] = ..., held: _Optional[_Union[HeldOutput, _Mapping]] = ..., state_added: _Optional[int] = ..., state_removed: _Optional[int] = ...) -> None: ...
+    unmatched: int
+    def __init__(self, operator_uid: _Optional[str] = ..., records_in: _Optional[int] = ..., records_out: _Optional[int] = ..., late: _Optional[int] = ..., late_emitted: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., revised: _Optional[int] = ..., notices: _Optional[_Iterable[_Union[Notice, _Mapping]]] = ..., withdrawn: _Optional[int] = ..., held: _Optional[_Union[HeldOutput, _Mapping]] = ..., state_added: _Optional[int] = ..., state_removed: _Optional[int] = ..., unmatched: _Optional[int] = ...) -> None: ...
 
 class HeldOutput(_message.Message):
     __slots__ = ("reason", "failing")
@@ -975,7 +979,7 @@ class ListResponse(_message.Message):
     def __init__(self, jobs: _Optional[_Iterable[_Union[JobSummary, _Mapping]]] = ...) -> None: ...
 
 class JobSummary(_message.Message):
-    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered", "records_per_second", "lag", "results")
+    __slots__ = ("job_id", "name", "status", "created_ms", "ended_ms", "subtasks", "subtasks_running", "latest_completed_checkpoint", "restarts", "submission_id", "checkpoints_held", "generation", "release", "late", "skipped", "dead_lettered", "records_per_second", "lag", "results", "problem")
     JOB_ID_FIELD_NUMBER: _ClassVar[int]
     NAME_FIELD_NUMBER: _ClassVar[int]
     STATUS_FIELD_NUMBER: _ClassVar[int]
@@ -995,6 +999,7 @@ class JobSummary(_message.Message):
     RECORDS_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     LAG_FIELD_NUMBER: _ClassVar[int]
     RESULTS_FIELD_NUMBER: _ClassVar[int]
+    PROBLEM_FIELD_NUMBER: _ClassVar[int]
     job_id: str
     name: str
     status: JobStatus
@@ -1014,7 +1019,8 @@ class JobSummary(_message.Message):
     records_per_second: float
     lag: int
     results: ResultStatus
-    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., results: _Optional[_Union[ResultStatus, _Mapping]] = ...) -> None: ...
+    problem: str
+    def __init__(self, job_id: _Optional[str] = ..., name: _Optional[str] = ..., status: _Optional[_Union[JobStatus, str]] = ..., created_ms: _Optional[int] = ..., ended_ms: _Optional[int] = ..., subtasks: _Optional[int] = ..., subtasks_running: _Optional[int] = ..., latest_completed_checkpoint: _Optional[int] = ..., restarts: _Optional[int] = ..., submission_id: _Optional[str] = ..., checkpoints_held: _Optional[str] = ..., generation: _Optional[int] = ..., release: _Optional[str] = ..., late: _Optional[int] = ..., skipped: _Optional[int] = ..., dead_lettered: _Optional[int] = ..., records_per_second: _Optional[float] = ..., lag: _Optional[int] = ..., results: _Optional[_Union[ResultStatus, _Mapping]] = ..., problem: _Optional[str] = ...) -> None: ...
 
 class ResultStatus(_message.Message):
     __slots__ = ("state", "cause", "views", "standby")
@@ -1329,7 +1335,7 @@ class StateTransfer(_message.Message):
     def __init__(self, upload_checkpoint_id: _Optional[int] = ..., bytes: _Optional[int] = ..., total_bytes: _Optional[int] = ..., entries: _Optional[int] = ..., elapsed_ms: _Optional[int] = ...) -> None: ...
 
 class SubtaskFlow(_message.Message):
-    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions", "activity", "lag_ms", "records")
+    __slots__ = ("records_in_per_second", "bytes_in_per_second", "records_out_per_second", "bytes_out_per_second", "busy_ms_per_second", "idle_ms_per_second", "backpressured_ms_per_second", "queue_percent", "hot_keys", "watermark_ms", "held_back_by", "late_records", "data_time_ms", "totals", "functions", "activity", "lag_ms", "records", "data_time_held_back_by")
     RECORDS_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     BYTES_IN_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
     RECORDS_OUT_PER_SECOND_FIELD_NUMBER: _ClassVar[int]
@@ -1348,6 +1354,7 @@ class SubtaskFlow(_message.Message):
     ACTIVITY_FIELD_NUMBER: _ClassVar[int]
     LAG_MS_FIELD_NUMBER: _ClassVar[int]
     RECORDS_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIME_HELD_BACK_BY_FIELD_NUMBER: _ClassVar[int]
     records_in_per_second: float
     bytes_in_per_second: float
     records_out_per_second: float
@@ -1366,7 +1373,8 @@ class SubtaskFlow(_message.Message):
     activity: str
     lag_ms: int
     records: int
-    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., activity: _Optional[str] = ..., lag_ms: _Optional[int] = ..., records: _Optional[int] = ...) -> None: ...
+    data_time_held_back_by: str
+    def __init__(self, records_in_per_second: _Optional[float] = ..., bytes_in_per_second: _Optional[float] = ..., records_out_per_second: _Optional[float] = ..., bytes_out_per_second: _Optional[float] = ..., busy_ms_per_second: _Optional[int] = ..., idle_ms_per_second: _Optional[int] = ..., backpressured_ms_per_second: _Optional[int] = ..., queue_percent: _Optional[int] = ..., hot_keys: _Optional[_Iterable[_Union[HotKey, _Mapping]]] = ..., watermark_ms: _Optional[int] = ..., held_back_by: _Optional[str] = ..., late_records: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ..., functions: _Optional[_Iterable[_Union[_probe_pb2.FunctionTime, _Mapping]]] = ..., activity: _Optional[str] = ..., lag_ms: _Optional[int] = ..., records: _Optional[int] = ..., data_time_held_back_by: _Optional[str] = ...) -> None: ...
 
 class HotKey(_message.Message):
     __slots__ = ("key", "percent")
@@ -1427,7 +1435,7 @@ class CheckpointCounts(_message.Message):
     def __init__(self, triggered: _Optional[int] = ..., completed: _Optional[int] = ..., aborted: _Optional[int] = ..., in_progress: _Optional[int] = ..., restored: _Optional[int] = ...) -> None: ...
 
 class Position(_message.Message):
-    __slots__ = ("topic", "partition", "next_offset", "leader_epoch", "high_watermark", "topic_id", "cluster_id", "max_timestamp_ms")
+    __slots__ = ("topic", "partition", "next_offset", "leader_epoch", "high_watermark", "topic_id", "cluster_id", "max_timestamp_ms", "data_timestamp_ms")
     TOPIC_FIELD_NUMBER: _ClassVar[int]
     PARTITION_FIELD_NUMBER: _ClassVar[int]
     NEXT_OFFSET_FIELD_NUMBER: _ClassVar[int]
@@ -1436,6 +1444,7 @@ class Position(_message.Message):
     TOPIC_ID_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     MAX_TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
+    DATA_TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
     topic: str
     partition: int
     next_offset: int
@@ -1444,7 +1453,8 @@ class Position(_message.Message):
     topic_id: bytes
     cluster_id: str
     max_timestamp_ms: int
-    def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., next_offset: _Optional[int] = ..., leader_epoch: _Optional[int] = ..., high_watermark: _Optional[int] = ..., topic_id: _Optional[bytes] = ..., cluster_id: _Optional[str] = ..., max_timestamp_ms: _Optional[int] = ...) -> None: ...
+    data_timestamp_ms: int
+    def __init__(self, topic: _Optional[str] = ..., partition: _Optional[int] = ..., next_offset: _Optional[int] = ..., leader_epoch: _Optional[int] = ..., high_watermark: _Optional[int] = ..., topic_id: _Optional[bytes] = ..., cluster_id: _Optional[str] = ..., max_timestamp_ms: _Optional[int] = ..., data_timestamp_ms: _Optional[int] = ...) -> None: ...
 
 class CancelRequest(_message.Message):
     __slots__ = ("job", "request_id", "purge")

@@ -76,7 +76,7 @@ class OperatorMessage(_message.Message):
     def __init__(self, hello: _Optional[_Union[Hello, _Mapping]] = ..., splits_found: _Optional[_Union[SplitsFound, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., get: _Optional[_Union[Get, _Mapping]] = ..., flush: _Optional[_Union[Flush, _Mapping]] = ..., sink_output: _Optional[_Union[SinkOutput, _Mapping]] = ..., barrier_passed: _Optional[_Union[BarrierPassed, _Mapping]] = ..., checkpoint_ready: _Optional[_Union[CheckpointReady, _Mapping]] = ..., failed: _Optional[_Union[Failed, _Mapping]] = ..., finished: _Optional[_Union[Finished, _Mapping]] = ..., end_of_input: _Optional[_Union[EndOfInput, _Mapping]] = ..., input_processed: _Optional[_Union[InputProcessed, _Mapping]] = ..., source_times: _Optional[_Union[SourceTimes, _Mapping]] = ..., watermark_passed: _Optional[_Union[WatermarkPassed, _Mapping]] = ...) -> None: ...
 
 class HostMessage(_message.Message):
-    __slots__ = ("welcome", "discover_splits", "assign", "resume", "add_splits", "heartbeat_echo", "values", "flush_ack", "barrier", "checkpoint_complete", "checkpoint_aborted", "revoke", "fenced", "refused", "job_ended", "go_away", "restored_operator_state", "sink_ack", "input", "watermark", "peek")
+    __slots__ = ("welcome", "discover_splits", "assign", "resume", "add_splits", "heartbeat_echo", "values", "flush_ack", "barrier", "checkpoint_complete", "checkpoint_aborted", "revoke", "fenced", "refused", "job_ended", "go_away", "restored_operator_state", "sink_ack", "input", "watermark", "peek", "keep_alive")
     WELCOME_FIELD_NUMBER: _ClassVar[int]
     DISCOVER_SPLITS_FIELD_NUMBER: _ClassVar[int]
     ASSIGN_FIELD_NUMBER: _ClassVar[int]
@@ -98,6 +98,7 @@ class HostMessage(_message.Message):
     INPUT_FIELD_NUMBER: _ClassVar[int]
     WATERMARK_FIELD_NUMBER: _ClassVar[int]
     PEEK_FIELD_NUMBER: _ClassVar[int]
+    KEEP_ALIVE_FIELD_NUMBER: _ClassVar[int]
     welcome: Welcome
     discover_splits: DiscoverSplits
     assign: Assign
@@ -119,10 +120,17 @@ class HostMessage(_message.Message):
     input: Input
     watermark: Watermark
     peek: Peek
-    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., discover_splits: _Optional[_Union[DiscoverSplits, _Mapping]] = ..., assign: _Optional[_Union[Assign, _Mapping]] = ..., resume: _Optional[_Union[Resume, _Mapping]] = ..., add_splits: _Optional[_Union[AddSplits, _Mapping]] = ..., heartbeat_echo: _Optional[_Union[HeartbeatEcho, _Mapping]] = ..., values: _Optional[_Union[Values, _Mapping]] = ..., flush_ack: _Optional[_Union[FlushAck, _Mapping]] = ..., barrier: _Optional[_Union[Barrier, _Mapping]] = ..., checkpoint_complete: _Optional[_Union[CheckpointComplete, _Mapping]] = ..., checkpoint_aborted: _Optional[_Union[CheckpointAborted, _Mapping]] = ..., revoke: _Optional[_Union[Revoke, _Mapping]] = ..., fenced: _Optional[_Union[Fenced, _Mapping]] = ..., refused: _Optional[_Union[Refused, _Mapping]] = ..., job_ended: _Optional[_Union[JobEnded, _Mapping]] = ..., go_away: _Optional[_Union[GoAway, _Mapping]] = ..., restored_operator_state: _Optional[_Union[RestoredOperatorState, _Mapping]] = ..., sink_ack: _Optional[_Union[SinkAck, _Mapping]] = ..., input: _Optional[_Union[Input, _Mapping]] = ..., watermark: _Optional[_Union[Watermark, _Mapping]] = ..., peek: _Optional[_Union[Peek, _Mapping]] = ...) -> None: ...
+    keep_alive: KeepAlive
+    def __init__(self, welcome: _Optional[_Union[Welcome, _Mapping]] = ..., discover_splits: _Optional[_Union[DiscoverSplits, _Mapping]] = ..., assign: _Optional[_Union[Assign, _Mapping]] = ..., resume: _Optional[_Union[Resume, _Mapping]] = ..., add_splits: _Optional[_Union[AddSplits, _Mapping]] = ..., heartbeat_echo: _Optional[_Union[HeartbeatEcho, _Mapping]] = ..., values: _Optional[_Union[Values, _Mapping]] = ..., flush_ack: _Optional[_Union[FlushAck, _Mapping]] = ..., barrier: _Optional[_Union[Barrier, _Mapping]] = ..., checkpoint_complete: _Optional[_Union[CheckpointComplete, _Mapping]] = ..., checkpoint_aborted: _Optional[_Union[CheckpointAborted, _Mapping]] = ..., revoke: _Optional[_Union[Revoke, _Mapping]] = ..., fenced: _Optional[_Union[Fenced, _Mapping]] = ..., refused: _Optional[_Union[Refused, _Mapping]] = ..., job_ended: _Optional[_Union[JobEnded, _Mapping]] = ..., go_away: _Optional[_Union[GoAway, _Mapping]] = ..., restored_operator_state: _Optional[_Union[RestoredOperatorState, _Mapping]] = ..., sink_ack: _Optional[_Union[SinkAck, _Mapping]] = ..., input: _Optional[_Union[Input, _Mapping]] = ..., watermark: _Optional[_Union[Watermark, _Mapping]] = ..., peek: _Optional[_Union[Peek, _Mapping]] = ..., keep_alive: _Optional[_Union[KeepAlive, _Mapping]] = ...) -> None: ...
+
+class KeepAlive(_message.Message):
+    __slots__ = ("timeout_ms",)
+    TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
+    timeout_ms: int
+    def __init__(self, timeout_ms: _Optional[int] = ...) -> None: ...
 
 class Hello(_message.Message):
-    __slots__ = ("protocol_version", "client_name", "client_version", "job_id", "operator_uids", "instance_id", "process_id", "resume", "accepts_moves", "accepts_edges", "accepts_divided", "task_slots", "release", "accepts_time", "process")
+    __slots__ = ("protocol_version", "client_name", "client_version", "job_id", "operator_uids", "instance_id", "process_id", "resume", "accepts_moves", "accepts_edges", "accepts_divided", "task_slots", "release", "accepts_time", "process", "accepts_keep_alive")
     PROTOCOL_VERSION_FIELD_NUMBER: _ClassVar[int]
     CLIENT_NAME_FIELD_NUMBER: _ClassVar[int]
     CLIENT_VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -138,6 +146,7 @@ class Hello(_message.Message):
     RELEASE_FIELD_NUMBER: _ClassVar[int]
     ACCEPTS_TIME_FIELD_NUMBER: _ClassVar[int]
     PROCESS_FIELD_NUMBER: _ClassVar[int]
+    ACCEPTS_KEEP_ALIVE_FIELD_NUMBER: _ClassVar[int]
     protocol_version: int
     client_name: str
     client_version: str
@@ -153,7 +162,8 @@ class Hello(_message.Message):
     release: str
     accepts_time: bool
     process: _probe_pb2.Process
-    def __init__(self, protocol_version: _Optional[int] = ..., client_name: _Optional[str] = ..., client_version: _Optional[str] = ..., job_id: _Optional[str] = ..., operator_uids: _Optional[_Iterable[str]] = ..., instance_id: _Optional[str] = ..., process_id: _Optional[str] = ..., resume: _Optional[_Union[ResumeAttempt, _Mapping]] = ..., accepts_moves: _Optional[bool] = ..., accepts_edges: _Optional[bool] = ..., accepts_divided: _Optional[bool] = ..., task_slots: _Optional[int] = ..., release: _Optional[str] = ..., accepts_time: _Optional[bool] = ..., process: _Optional[_Union[_probe_pb2.Process, _Mapping]] = ...) -> None: ...
+    accepts_keep_alive: bool
+    def __init__(self, protocol_version: _Optional[int] = ..., client_name: _Optional[str] = ..., client_version: _Optional[str] = ..., job_id: _Optional[str] = ..., operator_uids: _Optional[_Iterable[str]] = ..., instance_id: _Optional[str] = ..., process_id: _Optional[str] = ..., resume: _Optional[_Union[ResumeAttempt, _Mapping]] = ..., accepts_moves: _Optional[bool] = ..., accepts_edges: _Optional[bool] = ..., accepts_divided: _Optional[bool] = ..., task_slots: _Optional[int] = ..., release: _Optional[str] = ..., accepts_time: _Optional[bool] = ..., process: _Optional[_Union[_probe_pb2.Process, _Mapping]] = ..., accepts_keep_alive: _Optional[bool] = ...) -> None: ...
 
 class ResumeAttempt(_message.Message):
     __slots__ = ("attempt",)
@@ -917,7 +927,7 @@ class SplitTime(_message.Message):
     def __init__(self, split: _Optional[int] = ..., max_timestamp_ms: _Optional[int] = ..., at_end: _Optional[bool] = ..., data_timestamp_ms: _Optional[int] = ..., unordered: _Optional[bool] = ..., vacant: _Optional[bool] = ...) -> None: ...
 
 class Watermark(_message.Message):
-    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms", "data_time_ms", "tables_loading", "tables_ended", "state_near_limit", "join_data_time_ms")
+    __slots__ = ("fencing_token", "time_ms", "idle", "pause", "time_at_end_ms", "data_time_ms", "tables_loading", "tables_ended", "state_near_limit", "join_data_time_ms", "covered_checkpoint_id")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     TIME_MS_FIELD_NUMBER: _ClassVar[int]
     IDLE_FIELD_NUMBER: _ClassVar[int]
@@ -928,6 +938,7 @@ class Watermark(_message.Message):
     TABLES_ENDED_FIELD_NUMBER: _ClassVar[int]
     STATE_NEAR_LIMIT_FIELD_NUMBER: _ClassVar[int]
     JOIN_DATA_TIME_MS_FIELD_NUMBER: _ClassVar[int]
+    COVERED_CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     time_ms: int
     idle: bool
@@ -938,7 +949,8 @@ class Watermark(_message.Message):
     tables_ended: bool
     state_near_limit: bool
     join_data_time_ms: int
-    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., tables_loading: _Optional[bool] = ..., tables_ended: _Optional[bool] = ..., state_near_limit: _Optional[bool] = ..., join_data_time_ms: _Optional[int] = ...) -> None: ...
+    covered_checkpoint_id: int
+    def __init__(self, fencing_token: _Optional[int] = ..., time_ms: _Optional[int] = ..., idle: _Optional[bool] = ..., pause: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., tables_loading: _Optional[bool] = ..., tables_ended: _Optional[bool] = ..., state_near_limit: _Optional[bool] = ..., join_data_time_ms: _Optional[int] = ..., covered_checkpoint_id: _Optional[int] = ...) -> None: ...
 
 class WatermarkPassed(_message.Message):
     __slots__ = ("fencing_token", "time_ms", "idle", "data_time_ms", "state_near_limit")

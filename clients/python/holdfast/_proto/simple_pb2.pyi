@@ -158,18 +158,20 @@ class RunResponse(_message.Message):
     def __init__(self, call: _Optional[_Union[Call, _Mapping]] = ..., heartbeat: _Optional[_Union[Heartbeat, _Mapping]] = ..., log: _Optional[_Union[Log, _Mapping]] = ..., end: _Optional[_Union[End, _Mapping]] = ..., found: _Optional[_Union[Found, _Mapping]] = ..., report_wanted: _Optional[_Union[ReportWanted, _Mapping]] = ...) -> None: ...
 
 class Heartbeat(_message.Message):
-    __slots__ = ("timeout_ms", "ready", "ticket", "addresses", "working_for")
+    __slots__ = ("timeout_ms", "ready", "ticket", "addresses", "working_for", "node_timeout_ms")
     TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     READY_FIELD_NUMBER: _ClassVar[int]
     TICKET_FIELD_NUMBER: _ClassVar[int]
     ADDRESSES_FIELD_NUMBER: _ClassVar[int]
     WORKING_FOR_FIELD_NUMBER: _ClassVar[int]
+    NODE_TIMEOUT_MS_FIELD_NUMBER: _ClassVar[int]
     timeout_ms: int
     ready: bool
     ticket: bytes
     addresses: _containers.RepeatedScalarFieldContainer[str]
     working_for: str
-    def __init__(self, timeout_ms: _Optional[int] = ..., ready: _Optional[bool] = ..., ticket: _Optional[bytes] = ..., addresses: _Optional[_Iterable[str]] = ..., working_for: _Optional[str] = ...) -> None: ...
+    node_timeout_ms: int
+    def __init__(self, timeout_ms: _Optional[int] = ..., ready: _Optional[bool] = ..., ticket: _Optional[bytes] = ..., addresses: _Optional[_Iterable[str]] = ..., working_for: _Optional[str] = ..., node_timeout_ms: _Optional[int] = ...) -> None: ...
 
 class Stop(_message.Message):
     __slots__ = ()
@@ -326,7 +328,7 @@ class SubmittedJob(_message.Message):
     def __init__(self, job_id: _Optional[str] = ..., slots: _Optional[int] = ...) -> None: ...
 
 class Step(_message.Message):
-    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "schemas", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink", "final", "built_in", "outer_join")
+    __slots__ = ("uid", "name", "inputs", "parallelism", "max_parallelism", "new_chain", "on_error", "schemas", "kafka_source", "given_source", "function", "window", "join", "elsewhere", "kafka_sink", "connector_source", "program_source", "connector_sink", "final", "built_in", "outer_join", "waiting_join")
     class SchemasEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -355,6 +357,7 @@ class Step(_message.Message):
     FINAL_FIELD_NUMBER: _ClassVar[int]
     BUILT_IN_FIELD_NUMBER: _ClassVar[int]
     OUTER_JOIN_FIELD_NUMBER: _ClassVar[int]
+    WAITING_JOIN_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     inputs: _containers.RepeatedCompositeFieldContainer[Input]
@@ -376,7 +379,8 @@ class Step(_message.Message):
     final: Final
     built_in: BuiltIn
     outer_join: Join
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ..., final: _Optional[_Union[Final, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., outer_join: _Optional[_Union[Join, _Mapping]] = ...) -> None: ...
+    waiting_join: Join
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., inputs: _Optional[_Iterable[_Union[Input, _Mapping]]] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., new_chain: _Optional[bool] = ..., on_error: _Optional[_Union[RecordErrors, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., kafka_source: _Optional[_Union[KafkaSource, _Mapping]] = ..., given_source: _Optional[_Union[GivenSource, _Mapping]] = ..., function: _Optional[_Union[Function, _Mapping]] = ..., window: _Optional[_Union[Window, _Mapping]] = ..., join: _Optional[_Union[Join, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., kafka_sink: _Optional[_Union[KafkaSink, _Mapping]] = ..., connector_source: _Optional[_Union[ConnectorSource, _Mapping]] = ..., program_source: _Optional[_Union[ProgramSource, _Mapping]] = ..., connector_sink: _Optional[_Union[ConnectorSink, _Mapping]] = ..., final: _Optional[_Union[Final, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., outer_join: _Optional[_Union[Join, _Mapping]] = ..., waiting_join: _Optional[_Union[Join, _Mapping]] = ...) -> None: ...
 
 class BuiltIn(_message.Message):
     __slots__ = ("name", "properties", "assigner", "allowed_lateness_ms", "early_results_ms")
@@ -659,7 +663,7 @@ class WindowAssigner(_message.Message):
     def __init__(self, size_ms: _Optional[int] = ..., slide_ms: _Optional[int] = ..., offset_ms: _Optional[int] = ..., time_zone: _Optional[str] = ..., gap_ms: _Optional[int] = ..., count: _Optional[int] = ..., count_slide: _Optional[int] = ..., processing_time: _Optional[bool] = ..., months: _Optional[int] = ...) -> None: ...
 
 class Join(_message.Message):
-    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows", "allowed_lateness_ms", "right_outer")
+    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows", "allowed_lateness_ms", "right_outer", "waits_for_table")
     KIND_FIELD_NUMBER: _ClassVar[int]
     LEFT_OUTER_FIELD_NUMBER: _ClassVar[int]
     LEFT_TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -670,6 +674,7 @@ class Join(_message.Message):
     MERGES_ROWS_FIELD_NUMBER: _ClassVar[int]
     ALLOWED_LATENESS_MS_FIELD_NUMBER: _ClassVar[int]
     RIGHT_OUTER_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_TABLE_FIELD_NUMBER: _ClassVar[int]
     kind: JoinKind
     left_outer: bool
     left_type: str
@@ -680,7 +685,8 @@ class Join(_message.Message):
     merges_rows: bool
     allowed_lateness_ms: int
     right_outer: bool
-    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ..., allowed_lateness_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ...) -> None: ...
+    waits_for_table: bool
+    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ..., allowed_lateness_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ..., waits_for_table: _Optional[bool] = ...) -> None: ...
 
 class Elsewhere(_message.Message):
     __slots__ = ("input_type", "output_type", "states", "timers")

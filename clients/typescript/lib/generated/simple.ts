@@ -103,6 +103,7 @@ export interface Heartbeat {
   ticket: Buffer;
   addresses: string[];
   workingFor: string;
+  nodeTimeoutMs: number;
 }
 
 export interface Stop {
@@ -218,6 +219,7 @@ export interface Step {
   final?: Final | undefined;
   builtIn?: BuiltIn | undefined;
   outerJoin?: Join | undefined;
+  waitingJoin?: Join | undefined;
 }
 
 export interface Step_SchemasEntry {
@@ -397,6 +399,7 @@ export interface Join {
   mergesRows: boolean;
   allowedLatenessMs: bigint;
   rightOuter: boolean;
+  waitsForTable: boolean;
 }
 
 export interface Elsewhere {
@@ -847,7 +850,7 @@ export const RunResponse: MessageFns<RunResponse> = {
 };
 
 function createBaseHeartbeat(): Heartbeat {
-  return { timeoutMs: 0, ready: false, ticket: Buffer.alloc(0), addresses: [], workingFor: "" };
+  return { timeoutMs: 0, ready: false, ticket: Buffer.alloc(0), addresses: [], workingFor: "", nodeTimeoutMs: 0 };
 }
 
 export const Heartbeat: MessageFns<Heartbeat> = {
@@ -866,6 +869,9 @@ export const Heartbeat: MessageFns<Heartbeat> = {
     }
     if (message.workingFor !== "") {
       writer.uint32(42).string(message.workingFor);
+    }
+    if (message.nodeTimeoutMs !== 0) {
+      writer.uint32(48).uint32(message.nodeTimeoutMs);
     }
     return writer;
   },
@@ -923,6 +929,14 @@ export const Heartbeat: MessageFns<Heartbeat> = {
             message.workingFor = reader.string();
             continue;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.nodeTimeoutMs = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -945,6 +959,7 @@ export const Heartbeat: MessageFns<Heartbeat> = {
     message.ticket = object.ticket ?? Buffer.alloc(0);
     message.addresses = object.addresses?.map((e) => e) || [];
     message.workingFor = object.workingFor ?? "";
+    message.nodeTimeoutMs = object.nodeTimeoutMs ?? 0;
     return message;
   },
 };
@@ -2245,6 +2260,7 @@ function createBaseStep(): Step {
     final: undefined,
     builtIn: undefined,
     outerJoin: undefined,
+    waitingJoin: undefined,
   };
 }
 
@@ -2312,6 +2328,9 @@ export const Step: MessageFns<Step> = {
     }
     if (message.outerJoin !== undefined) {
       Join.encode(message.outerJoin, writer.uint32(178).fork()).join();
+    }
+    if (message.waitingJoin !== undefined) {
+      Join.encode(message.waitingJoin, writer.uint32(186).fork()).join();
     }
     return writer;
   },
@@ -2500,6 +2519,14 @@ export const Step: MessageFns<Step> = {
             message.outerJoin = Join.decode(reader, reader.uint32());
             continue;
           }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.waitingJoin = Join.decode(reader, reader.uint32());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2569,6 +2596,9 @@ export const Step: MessageFns<Step> = {
       : undefined;
     message.outerJoin = (object.outerJoin !== undefined && object.outerJoin !== null)
       ? Join.fromPartial(object.outerJoin)
+      : undefined;
+    message.waitingJoin = (object.waitingJoin !== undefined && object.waitingJoin !== null)
+      ? Join.fromPartial(object.waitingJoin)
       : undefined;
     return message;
   },
@@ -4948,6 +4978,7 @@ function createBaseJoin(): Join {
     mergesRows: false,
     allowedLatenessMs: 0n,
     rightOuter: false,
+    waitsForTable: false,
   };
 }
 
@@ -4991,6 +5022,9 @@ export const Join: MessageFns<Join> = {
     }
     if (message.rightOuter !== false) {
       writer.uint32(80).bool(message.rightOuter);
+    }
+    if (message.waitsForTable !== false) {
+      writer.uint32(88).bool(message.waitsForTable);
     }
     return writer;
   },
@@ -5088,6 +5122,14 @@ export const Join: MessageFns<Join> = {
             message.rightOuter = reader.bool();
             continue;
           }
+          case 11: {
+            if (tag !== 88) {
+              break;
+            }
+
+            message.waitsForTable = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5119,6 +5161,7 @@ export const Join: MessageFns<Join> = {
       ? BigInt(object.allowedLatenessMs)
       : 0n;
     message.rightOuter = object.rightOuter ?? false;
+    message.waitsForTable = object.waitsForTable ?? false;
     return message;
   },
 };

@@ -807,7 +807,10 @@ type Heartbeat struct {
 	// The addresses of the nodes, for opening the next stream.
 	Addresses []string `protobuf:"bytes,4,rep,name=addresses,proto3" json:"addresses,omitempty"`
 	// The name of the job while the process works for it. Empty before the submission, and while another release has the job (S25).
-	WorkingFor    string `protobuf:"bytes,5,opt,name=working_for,json=workingFor,proto3" json:"working_for,omitempty"`
+	WorkingFor string `protobuf:"bytes,5,opt,name=working_for,json=workingFor,proto3" json:"working_for,omitempty"`
+	// If not 0, the client may abandon the stream after this long without a message, which is sooner than timeout_ms. Time in
+	// which the client itself was stalled does not count.
+	NodeTimeoutMs uint32 `protobuf:"varint,6,opt,name=node_timeout_ms,json=nodeTimeoutMs,proto3" json:"node_timeout_ms,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -875,6 +878,13 @@ func (x *Heartbeat) GetWorkingFor() string {
 		return x.WorkingFor
 	}
 	return ""
+}
+
+func (x *Heartbeat) GetNodeTimeoutMs() uint32 {
+	if x != nil {
+		return x.NodeTimeoutMs
+	}
+	return 0
 }
 
 // Stop asks for an orderly shutdown, as on SIGTERM. Calls continue until End. The job then waits for another process.
@@ -1778,6 +1788,7 @@ type Step struct {
 	//	*Step_Final
 	//	*Step_BuiltIn
 	//	*Step_OuterJoin
+	//	*Step_WaitingJoin
 	Kind          isStep_Kind `protobuf_oneof:"kind"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1993,6 +2004,15 @@ func (x *Step) GetOuterJoin() *Join {
 	return nil
 }
 
+func (x *Step) GetWaitingJoin() *Join {
+	if x != nil {
+		if x, ok := x.Kind.(*Step_WaitingJoin); ok {
+			return x.WaitingJoin
+		}
+	}
+	return nil
+}
+
 type isStep_Kind interface {
 	isStep_Kind()
 }
@@ -2050,6 +2070,11 @@ type Step_OuterJoin struct {
 	OuterJoin *Join `protobuf:"bytes,22,opt,name=outer_join,json=outerJoin,proto3,oneof"`
 }
 
+type Step_WaitingJoin struct {
+	// The same for a join with waits_for_table.
+	WaitingJoin *Join `protobuf:"bytes,23,opt,name=waiting_join,json=waitingJoin,proto3,oneof"`
+}
+
 func (*Step_KafkaSource) isStep_Kind() {}
 
 func (*Step_GivenSource) isStep_Kind() {}
@@ -2075,6 +2100,8 @@ func (*Step_Final) isStep_Kind() {}
 func (*Step_BuiltIn) isStep_Kind() {}
 
 func (*Step_OuterJoin) isStep_Kind() {}
+
+func (*Step_WaitingJoin) isStep_Kind() {}
 
 // BuiltIn is an operator that the nodes know by its name (S32). It takes one keyed argument. Each value that it takes or emits is a list:
 // a value of the program, followed by the fields that the operator defines.
@@ -3498,7 +3525,10 @@ type Join struct {
 	// From cluster version 11 on.
 	AllowedLatenessMs uint64 `protobuf:"varint,9,opt,name=allowed_lateness_ms,json=allowedLatenessMs,proto3" json:"allowed_lateness_ms,omitempty"`
 	// A right record that can no longer find a partner is emitted too. From cluster version 12 on.
-	RightOuter    bool `protobuf:"varint,10,opt,name=right_outer,json=rightOuter,proto3" json:"right_outer,omitempty"`
+	RightOuter bool `protobuf:"varint,10,opt,name=right_outer,json=rightOuter,proto3" json:"right_outer,omitempty"`
+	// For TABLE: each left record waits until the table has everything that was written before the record was read. From
+	// cluster version 14 on.
+	WaitsForTable bool `protobuf:"varint,11,opt,name=waits_for_table,json=waitsForTable,proto3" json:"waits_for_table,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3599,6 +3629,13 @@ func (x *Join) GetAllowedLatenessMs() uint64 {
 func (x *Join) GetRightOuter() bool {
 	if x != nil {
 		return x.RightOuter
+	}
+	return false
+}
+
+func (x *Join) GetWaitsForTable() bool {
+	if x != nil {
+		return x.WaitsForTable
 	}
 	return false
 }
@@ -5549,7 +5586,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x03end\x18\x04 \x01(\v2\x17.holdfast.simple.v1.EndH\x00R\x03end\x121\n" +
 	"\x05found\x18\x05 \x01(\v2\x19.holdfast.simple.v1.FoundH\x00R\x05found\x12G\n" +
 	"\rreport_wanted\x18\x06 \x01(\v2 .holdfast.simple.v1.ReportWantedH\x00R\freportWantedB\t\n" +
-	"\amessage\"\x97\x01\n" +
+	"\amessage\"\xbf\x01\n" +
 	"\tHeartbeat\x12\x1d\n" +
 	"\n" +
 	"timeout_ms\x18\x01 \x01(\rR\ttimeoutMs\x12\x14\n" +
@@ -5557,7 +5594,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x06ticket\x18\x03 \x01(\fR\x06ticket\x12\x1c\n" +
 	"\taddresses\x18\x04 \x03(\tR\taddresses\x12\x1f\n" +
 	"\vworking_for\x18\x05 \x01(\tR\n" +
-	"workingFor\"\x06\n" +
+	"workingFor\x12&\n" +
+	"\x0fnode_timeout_ms\x18\x06 \x01(\rR\rnodeTimeoutMs\"\x06\n" +
 	"\x04Stop\"H\n" +
 	"\x03Log\x12\x14\n" +
 	"\x05level\x18\x01 \x01(\tR\x05level\x12\x12\n" +
@@ -5627,7 +5665,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\";\n" +
 	"\fSubmittedJob\x12\x15\n" +
 	"\x06job_id\x18\x01 \x01(\tR\x05jobId\x12\x14\n" +
-	"\x05slots\x18\x02 \x01(\rR\x05slots\"\xc8\t\n" +
+	"\x05slots\x18\x02 \x01(\rR\x05slots\"\x87\n" +
+	"\n" +
 	"\x04Step\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x121\n" +
@@ -5652,7 +5691,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05final\x18\x14 \x01(\v2\x19.holdfast.simple.v1.FinalH\x00R\x05final\x128\n" +
 	"\bbuilt_in\x18\x15 \x01(\v2\x1b.holdfast.simple.v1.BuiltInH\x00R\abuiltIn\x129\n" +
 	"\n" +
-	"outer_join\x18\x16 \x01(\v2\x18.holdfast.simple.v1.JoinH\x00R\touterJoin\x1a:\n" +
+	"outer_join\x18\x16 \x01(\v2\x18.holdfast.simple.v1.JoinH\x00R\touterJoin\x12=\n" +
+	"\fwaiting_join\x18\x17 \x01(\v2\x18.holdfast.simple.v1.JoinH\x00R\vwaitingJoin\x1a:\n" +
 	"\fSchemasEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01B\x06\n" +
@@ -5805,7 +5845,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\vcount_slide\x18\a \x01(\rR\n" +
 	"countSlide\x12'\n" +
 	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\x12\x16\n" +
-	"\x06months\x18\t \x01(\rR\x06months\"\xfb\x02\n" +
+	"\x06months\x18\t \x01(\rR\x06months\"\xa3\x03\n" +
 	"\x04Join\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.holdfast.simple.v1.JoinKindR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -5821,7 +5861,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x13allowed_lateness_ms\x18\t \x01(\x04R\x11allowedLatenessMs\x12\x1f\n" +
 	"\vright_outer\x18\n" +
 	" \x01(\bR\n" +
-	"rightOuter\"\x96\x01\n" +
+	"rightOuter\x12&\n" +
+	"\x0fwaits_for_table\x18\v \x01(\bR\rwaitsForTable\"\x96\x01\n" +
 	"\tElsewhere\x12\x1d\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +
@@ -6207,77 +6248,78 @@ var file_holdfast_simple_v1_simple_proto_depIdxs = []int32{
 	24,  // 34: holdfast.simple.v1.Step.final:type_name -> holdfast.simple.v1.Final
 	23,  // 35: holdfast.simple.v1.Step.built_in:type_name -> holdfast.simple.v1.BuiltIn
 	38,  // 36: holdfast.simple.v1.Step.outer_join:type_name -> holdfast.simple.v1.Join
-	64,  // 37: holdfast.simple.v1.BuiltIn.properties:type_name -> holdfast.simple.v1.BuiltIn.PropertiesEntry
-	37,  // 38: holdfast.simple.v1.BuiltIn.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	40,  // 39: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
-	41,  // 40: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
-	1,   // 41: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
-	0,   // 42: holdfast.simple.v1.Input.functions:type_name -> holdfast.simple.v1.FunctionKind
-	65,  // 43: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
-	28,  // 44: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
-	28,  // 45: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
-	33,  // 46: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	29,  // 47: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
-	43,  // 48: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
-	33,  // 49: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	66,  // 50: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
-	33,  // 51: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	33,  // 52: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
-	35,  // 53: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
-	35,  // 54: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
-	2,   // 55: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
-	67,  // 56: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
-	37,  // 57: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	3,   // 58: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
-	4,   // 59: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
-	37,  // 60: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
-	35,  // 61: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
-	68,  // 62: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
-	69,  // 63: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
-	42,  // 64: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
-	42,  // 65: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
-	42,  // 66: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
-	42,  // 67: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
-	42,  // 68: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
-	42,  // 69: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
-	5,   // 70: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
-	49,  // 71: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
-	43,  // 72: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
-	42,  // 73: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
-	42,  // 74: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
-	47,  // 75: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
-	45,  // 76: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
-	70,  // 77: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
-	71,  // 78: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
-	51,  // 79: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
-	52,  // 80: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
-	53,  // 81: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
-	54,  // 82: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
-	47,  // 83: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
-	46,  // 84: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
-	18,  // 85: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
-	50,  // 86: holdfast.simple.v1.Answer.next:type_name -> holdfast.simple.v1.Answer
-	43,  // 87: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
-	6,   // 88: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
-	42,  // 89: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
-	42,  // 90: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
-	7,   // 91: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
-	42,  // 92: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
-	56,  // 93: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
-	43,  // 94: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
-	35,  // 95: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
-	60,  // 96: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
-	8,   // 97: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
-	55,  // 98: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
-	58,  // 99: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
-	9,   // 100: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
-	57,  // 101: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
-	59,  // 102: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
-	100, // [100:103] is the sub-list for method output_type
-	97,  // [97:100] is the sub-list for method input_type
-	97,  // [97:97] is the sub-list for extension type_name
-	97,  // [97:97] is the sub-list for extension extendee
-	0,   // [0:97] is the sub-list for field type_name
+	38,  // 37: holdfast.simple.v1.Step.waiting_join:type_name -> holdfast.simple.v1.Join
+	64,  // 38: holdfast.simple.v1.BuiltIn.properties:type_name -> holdfast.simple.v1.BuiltIn.PropertiesEntry
+	37,  // 39: holdfast.simple.v1.BuiltIn.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	40,  // 40: holdfast.simple.v1.RecordErrors.dead_letters:type_name -> holdfast.simple.v1.KafkaSink
+	41,  // 41: holdfast.simple.v1.RecordErrors.dead_letter_rows:type_name -> holdfast.simple.v1.ConnectorSink
+	1,   // 42: holdfast.simple.v1.Input.partitioning:type_name -> holdfast.simple.v1.Partitioning
+	0,   // 43: holdfast.simple.v1.Input.functions:type_name -> holdfast.simple.v1.FunctionKind
+	65,  // 44: holdfast.simple.v1.KafkaSource.properties:type_name -> holdfast.simple.v1.KafkaSource.PropertiesEntry
+	28,  // 45: holdfast.simple.v1.KafkaSource.start:type_name -> holdfast.simple.v1.Offsets
+	28,  // 46: holdfast.simple.v1.KafkaSource.stop:type_name -> holdfast.simple.v1.Offsets
+	33,  // 47: holdfast.simple.v1.KafkaSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	29,  // 48: holdfast.simple.v1.Offsets.offsets:type_name -> holdfast.simple.v1.PartitionOffset
+	43,  // 49: holdfast.simple.v1.GivenSource.records:type_name -> holdfast.simple.v1.Records
+	33,  // 50: holdfast.simple.v1.GivenSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	66,  // 51: holdfast.simple.v1.ConnectorSource.properties:type_name -> holdfast.simple.v1.ConnectorSource.PropertiesEntry
+	33,  // 52: holdfast.simple.v1.ConnectorSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	33,  // 53: holdfast.simple.v1.ProgramSource.watermarks:type_name -> holdfast.simple.v1.Watermarks
+	35,  // 54: holdfast.simple.v1.Function.states:type_name -> holdfast.simple.v1.State
+	35,  // 55: holdfast.simple.v1.Function.operator_states:type_name -> holdfast.simple.v1.State
+	2,   // 56: holdfast.simple.v1.State.kind:type_name -> holdfast.simple.v1.StateKind
+	67,  // 57: holdfast.simple.v1.State.migrates:type_name -> holdfast.simple.v1.State.MigratesEntry
+	37,  // 58: holdfast.simple.v1.Window.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	3,   // 59: holdfast.simple.v1.Window.aggregate:type_name -> holdfast.simple.v1.Aggregate
+	4,   // 60: holdfast.simple.v1.Join.kind:type_name -> holdfast.simple.v1.JoinKind
+	37,  // 61: holdfast.simple.v1.Join.assigner:type_name -> holdfast.simple.v1.WindowAssigner
+	35,  // 62: holdfast.simple.v1.Elsewhere.states:type_name -> holdfast.simple.v1.State
+	68,  // 63: holdfast.simple.v1.KafkaSink.properties:type_name -> holdfast.simple.v1.KafkaSink.PropertiesEntry
+	69,  // 64: holdfast.simple.v1.ConnectorSink.properties:type_name -> holdfast.simple.v1.ConnectorSink.PropertiesEntry
+	42,  // 65: holdfast.simple.v1.Records.values:type_name -> holdfast.simple.v1.Column
+	42,  // 66: holdfast.simple.v1.Records.keys:type_name -> holdfast.simple.v1.Column
+	42,  // 67: holdfast.simple.v1.Records.headers:type_name -> holdfast.simple.v1.Column
+	42,  // 68: holdfast.simple.v1.Records.topics:type_name -> holdfast.simple.v1.Column
+	42,  // 69: holdfast.simple.v1.Records.rights:type_name -> holdfast.simple.v1.Column
+	42,  // 70: holdfast.simple.v1.Records.revisions:type_name -> holdfast.simple.v1.Column
+	5,   // 71: holdfast.simple.v1.Call.kind:type_name -> holdfast.simple.v1.CallKind
+	49,  // 72: holdfast.simple.v1.Call.open:type_name -> holdfast.simple.v1.Open
+	43,  // 73: holdfast.simple.v1.Call.records:type_name -> holdfast.simple.v1.Records
+	42,  // 74: holdfast.simple.v1.Call.keys:type_name -> holdfast.simple.v1.Column
+	42,  // 75: holdfast.simple.v1.Call.states:type_name -> holdfast.simple.v1.Column
+	47,  // 76: holdfast.simple.v1.Call.left_out:type_name -> holdfast.simple.v1.Read
+	45,  // 77: holdfast.simple.v1.Call.poll:type_name -> holdfast.simple.v1.Poll
+	70,  // 78: holdfast.simple.v1.Call.peeks:type_name -> holdfast.simple.v1.Call.PeeksEntry
+	71,  // 79: holdfast.simple.v1.Open.custom_parallelism:type_name -> holdfast.simple.v1.Open.CustomParallelismEntry
+	51,  // 80: holdfast.simple.v1.Answer.outputs:type_name -> holdfast.simple.v1.Output
+	52,  // 81: holdfast.simple.v1.Answer.changes:type_name -> holdfast.simple.v1.Changes
+	53,  // 82: holdfast.simple.v1.Answer.timers:type_name -> holdfast.simple.v1.Timers
+	54,  // 83: holdfast.simple.v1.Answer.failure:type_name -> holdfast.simple.v1.Failure
+	47,  // 84: holdfast.simple.v1.Answer.read:type_name -> holdfast.simple.v1.Read
+	46,  // 85: holdfast.simple.v1.Answer.polled:type_name -> holdfast.simple.v1.Polled
+	18,  // 86: holdfast.simple.v1.Answer.samples:type_name -> holdfast.simple.v1.Sample
+	50,  // 87: holdfast.simple.v1.Answer.next:type_name -> holdfast.simple.v1.Answer
+	43,  // 88: holdfast.simple.v1.Output.records:type_name -> holdfast.simple.v1.Records
+	6,   // 89: holdfast.simple.v1.Changes.operations:type_name -> holdfast.simple.v1.Operation
+	42,  // 90: holdfast.simple.v1.Changes.values:type_name -> holdfast.simple.v1.Column
+	42,  // 91: holdfast.simple.v1.Changes.map_keys:type_name -> holdfast.simple.v1.Column
+	7,   // 92: holdfast.simple.v1.Timers.operations:type_name -> holdfast.simple.v1.TimerOperation
+	42,  // 93: holdfast.simple.v1.Timers.names:type_name -> holdfast.simple.v1.Column
+	56,  // 94: holdfast.simple.v1.DeliverRequest.rejections:type_name -> holdfast.simple.v1.Rejection
+	43,  // 95: holdfast.simple.v1.DeliverResponse.records:type_name -> holdfast.simple.v1.Records
+	35,  // 96: holdfast.simple.v1.QueryRequest.state:type_name -> holdfast.simple.v1.State
+	60,  // 97: holdfast.simple.v1.QueryResponse.entries:type_name -> holdfast.simple.v1.QueryEntry
+	8,   // 98: holdfast.simple.v1.SimpleService.Run:input_type -> holdfast.simple.v1.RunRequest
+	55,  // 99: holdfast.simple.v1.DeliveryService.Deliver:input_type -> holdfast.simple.v1.DeliverRequest
+	58,  // 100: holdfast.simple.v1.QueryService.Query:input_type -> holdfast.simple.v1.QueryRequest
+	9,   // 101: holdfast.simple.v1.SimpleService.Run:output_type -> holdfast.simple.v1.RunResponse
+	57,  // 102: holdfast.simple.v1.DeliveryService.Deliver:output_type -> holdfast.simple.v1.DeliverResponse
+	59,  // 103: holdfast.simple.v1.QueryService.Query:output_type -> holdfast.simple.v1.QueryResponse
+	101, // [101:104] is the sub-list for method output_type
+	98,  // [98:101] is the sub-list for method input_type
+	98,  // [98:98] is the sub-list for extension type_name
+	98,  // [98:98] is the sub-list for extension extendee
+	0,   // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_simple_v1_simple_proto_init() }
@@ -6319,6 +6361,7 @@ func file_holdfast_simple_v1_simple_proto_init() {
 		(*Step_Final)(nil),
 		(*Step_BuiltIn)(nil),
 		(*Step_OuterJoin)(nil),
+		(*Step_WaitingJoin)(nil),
 	}
 	file_holdfast_simple_v1_simple_proto_msgTypes[28].OneofWrappers = []any{}
 	file_holdfast_simple_v1_simple_proto_msgTypes[39].OneofWrappers = []any{}

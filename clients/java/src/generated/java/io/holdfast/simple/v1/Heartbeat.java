@@ -128,6 +128,18 @@ public  final class Heartbeat extends
     checkByteStringIsUtf8(value);
     workingFor_ = value.toStringUtf8();
   }
+  public static final int NODE_TIMEOUT_MS_FIELD_NUMBER = 6;
+  private int nodeTimeoutMs_;
+  @java.lang.Override
+  public int getNodeTimeoutMs() {
+    return nodeTimeoutMs_;
+  }
+  private void setNodeTimeoutMs(int value) {
+    nodeTimeoutMs_ = value;
+  }
+  private void clearNodeTimeoutMs() {
+    nodeTimeoutMs_ = 0;
+  }
   public static io.holdfast.simple.v1.Heartbeat parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -331,6 +343,20 @@ public  final class Heartbeat extends
       instance.setWorkingForBytes(value);
       return this;
     }
+    @java.lang.Override
+    public int getNodeTimeoutMs() {
+      return instance.getNodeTimeoutMs();
+    }
+    public Builder setNodeTimeoutMs(int value) {
+      copyOnWrite();
+      instance.setNodeTimeoutMs(value);
+      return this;
+    }
+    public Builder clearNodeTimeoutMs() {
+      copyOnWrite();
+      instance.clearNodeTimeoutMs();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -351,10 +377,11 @@ public  final class Heartbeat extends
             "ticket_",
             "addresses_",
             "workingFor_",
+            "nodeTimeoutMs_",
           };
           java.lang.String info =
-              "\u0000\u0005\u0000\u0000\u0001\u0005\u0005\u0000\u0001\u0000\u0001\u000b\u0002\u0007" +
-              "\u0003\n\u0004\u021a\u0005\u0208";
+              "\u0000\u0006\u0000\u0000\u0001\u0006\u0006\u0000\u0001\u0000\u0001\u000b\u0002\u0007" +
+              "\u0003\n\u0004\u021a\u0005\u0208\u0006\u000b";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -18,4 +18,5 @@ public interface HeartbeatOrBuilder extends
   java.lang.String getWorkingFor();
   com.google.protobuf.ByteString
       getWorkingForBytes();
+  int getNodeTimeoutMs();
 }

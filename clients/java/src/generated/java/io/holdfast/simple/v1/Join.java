@@ -184,6 +184,18 @@ public  final class Join extends
   private void clearRightOuter() {
     rightOuter_ = false;
   }
+  public static final int WAITS_FOR_TABLE_FIELD_NUMBER = 11;
+  private boolean waitsForTable_;
+  @java.lang.Override
+  public boolean getWaitsForTable() {
+    return waitsForTable_;
+  }
+  private void setWaitsForTable(boolean value) {
+    waitsForTable_ = value;
+  }
+  private void clearWaitsForTable() {
+    waitsForTable_ = false;
+  }
   public static io.holdfast.simple.v1.Join parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -458,6 +470,20 @@ public  final class Join extends
       instance.clearRightOuter();
       return this;
     }
+    @java.lang.Override
+    public boolean getWaitsForTable() {
+      return instance.getWaitsForTable();
+    }
+    public Builder setWaitsForTable(boolean value) {
+      copyOnWrite();
+      instance.setWaitsForTable(value);
+      return this;
+    }
+    public Builder clearWaitsForTable() {
+      copyOnWrite();
+      instance.clearWaitsForTable();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -484,10 +510,12 @@ public  final class Join extends
             "mergesRows_",
             "allowedLatenessMs_",
             "rightOuter_",
+            "waitsForTable_",
           };
           java.lang.String info =
-              "\u0000\n\u0000\u0001\u0001\n\n\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
-              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003\n\u0007";
+              "\u0000\u000b\u0000\u0001\u0001\u000b\u000b\u0000\u0000\u0000\u0001\f\u0002\u0007" +
+              "\u0003\u0208\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003" +
+              "\n\u0007\u000b\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -22,4 +22,5 @@ public interface JoinOrBuilder extends
   boolean getMergesRows();
   long getAllowedLatenessMs();
   boolean getRightOuter();
+  boolean getWaitsForTable();
 }

@@ -31,6 +31,7 @@ public  final class Step extends
     FINAL(20),
     BUILT_IN(21),
     OUTER_JOIN(22),
+    WAITING_JOIN(23),
     KIND_NOT_SET(0);
     private final int value;
     private KindCase(int value) {
@@ -55,6 +56,7 @@ public  final class Step extends
         case 20: return FINAL;
         case 21: return BUILT_IN;
         case 22: return OUTER_JOIN;
+        case 23: return WAITING_JOIN;
         case 0: return KIND_NOT_SET;
         default: return null;
       }
@@ -758,6 +760,40 @@ java.lang.String defaultValue) {
   }
   private void clearOuterJoin() {
     if (kindCase_ == 22) {
+      kindCase_ = 0;
+      kind_ = null;
+    }
+  }
+  public static final int WAITING_JOIN_FIELD_NUMBER = 23;
+  @java.lang.Override
+  public boolean hasWaitingJoin() {
+    return kindCase_ == 23;
+  }
+  @java.lang.Override
+  public io.holdfast.simple.v1.Join getWaitingJoin() {
+    if (kindCase_ == 23) {
+       return (io.holdfast.simple.v1.Join) kind_;
+    }
+    return io.holdfast.simple.v1.Join.getDefaultInstance();
+  }
+  private void setWaitingJoin(io.holdfast.simple.v1.Join value) {
+    java.util.Objects.requireNonNull(value);
+    kind_ = value;
+    kindCase_ = 23;
+  }
+  private void mergeWaitingJoin(io.holdfast.simple.v1.Join value) {
+    java.util.Objects.requireNonNull(value);
+    if (kindCase_ == 23 &&
+        kind_ != io.holdfast.simple.v1.Join.getDefaultInstance()) {
+      kind_ = io.holdfast.simple.v1.Join.newBuilder((io.holdfast.simple.v1.Join) kind_)
+          .mergeFrom(value).buildPartial();
+    } else {
+      kind_ = value;
+    }
+    kindCase_ = 23;
+  }
+  private void clearWaitingJoin() {
+    if (kindCase_ == 23) {
       kindCase_ = 0;
       kind_ = null;
     }
@@ -1499,6 +1535,35 @@ java.lang.String defaultValue) {
       instance.clearOuterJoin();
       return this;
     }
+    @java.lang.Override
+    public boolean hasWaitingJoin() {
+      return instance.hasWaitingJoin();
+    }
+    @java.lang.Override
+    public io.holdfast.simple.v1.Join getWaitingJoin() {
+      return instance.getWaitingJoin();
+    }
+    public Builder setWaitingJoin(io.holdfast.simple.v1.Join value) {
+      copyOnWrite();
+      instance.setWaitingJoin(value);
+      return this;
+    }
+    public Builder setWaitingJoin(
+        io.holdfast.simple.v1.Join.Builder builderForValue) {
+      copyOnWrite();
+      instance.setWaitingJoin(builderForValue.build());
+      return this;
+    }
+    public Builder mergeWaitingJoin(io.holdfast.simple.v1.Join value) {
+      copyOnWrite();
+      instance.mergeWaitingJoin(value);
+      return this;
+    }
+    public Builder clearWaitingJoin() {
+      copyOnWrite();
+      instance.clearWaitingJoin();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1540,12 +1605,13 @@ java.lang.String defaultValue) {
             io.holdfast.simple.v1.Final.class,
             io.holdfast.simple.v1.BuiltIn.class,
             io.holdfast.simple.v1.Join.class,
+            io.holdfast.simple.v1.Join.class,
           };
           java.lang.String info =
-              "\u0000\u0015\u0001\u0001\u0001\u0016\u0015\u0001\u0001\u0000\u0001\u0208\u0002\u0208" +
+              "\u0000\u0016\u0001\u0001\u0001\u0017\u0016\u0001\u0001\u0000\u0001\u0208\u0002\u0208" +
               "\u0003\u001b\u0004\u000b\u0005\u000b\u0006\u0007\u0007\u1009\u0000\b2\n<\u0000\u000b" +
               "<\u0000\f<\u0000\r<\u0000\u000e<\u0000\u000f<\u0000\u0010<\u0000\u0011<\u0000\u0012" +
-              "<\u0000\u0013<\u0000\u0014<\u0000\u0015<\u0000\u0016<\u0000";
+              "<\u0000\u0013<\u0000\u0014<\u0000\u0015<\u0000\u0016<\u0000\u0017<\u0000";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

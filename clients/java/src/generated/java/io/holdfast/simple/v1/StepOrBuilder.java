@@ -62,5 +62,7 @@ java.lang.String defaultValue);
   io.holdfast.simple.v1.BuiltIn getBuiltIn();
   boolean hasOuterJoin();
   io.holdfast.simple.v1.Join getOuterJoin();
+  boolean hasWaitingJoin();
+  io.holdfast.simple.v1.Join getWaitingJoin();
   public io.holdfast.simple.v1.Step.KindCase getKindCase();
 }
