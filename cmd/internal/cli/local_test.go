@@ -69,6 +69,21 @@ func TestClusterStart_IsTheCurrentOneWithoutAnyAddress(t *testing.T) {
 	}
 }
 
+func TestNodeKill_TheLeader(t *testing.T) {
+	dir := t.TempDir()
+	localCommands(t, dir)
+	mustLine(t, "cluster start --nodes 1 --dir "+dir)
+	if got := mustLine(t, "node kill leader"); !strings.HasPrefix(got, "killed n1 (pid ") {
+		t.Errorf("the command prints %q, want the name of the killed leader", got)
+	}
+	if code, _, stderr := line(t, "node kill leader"); code != exit.Unavailable || !strings.Contains(stderr, "no node is running") {
+		t.Errorf("without a node: %d, %s", code, stderr)
+	}
+	if code, _, stderr := line(t, "node start leader"); code != exit.Usage || !strings.Contains(stderr, "give its name") {
+		t.Errorf("node start leader: %d, %s", code, stderr)
+	}
+}
+
 // What was chosen last counts, and `cluster stop` gives back what was there before.
 func TestClusterStart_AndTheCurrentContext(t *testing.T) {
 	dir, other := t.TempDir(), t.TempDir()

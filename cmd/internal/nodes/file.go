@@ -38,6 +38,8 @@ type Node struct {
 	PeerAddress   string `json:"peer_address"`
 	// Joined is set if the node was added later, rather than being an initial member.
 	Joined bool `json:"joined,omitempty"`
+	// FixedPorts is set if the user chose the node's ports, which are then never changed.
+	FixedPorts bool `json:"fixed_ports,omitempty"`
 	// Pid is the id of the most recently started process, or 0 if that process has been stopped.
 	Pid int `json:"pid"`
 

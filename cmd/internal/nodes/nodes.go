@@ -56,7 +56,7 @@ func Open(dir string) (*Cluster, error) {
 }
 
 // Create lays out a cluster of n nodes in dir, or opens the existing cluster there. If basePort is 0, Create chooses free ports,
-// which then stay fixed. If tlsDir is set, all ports use TLS.
+// which stay the same unless another program takes one (see LeaveTakenPorts). If tlsDir is set, all ports use TLS.
 func Create(dir string, n, basePort int, tlsDir string) (*Cluster, error) {
 	if n < 1 || n > MaxNodes {
 		return nil, exit.Errorf(exit.Usage, "a local cluster must have 1 to %d nodes, got %d", MaxNodes, n)
@@ -109,7 +109,7 @@ func (c *Cluster) layOut(n, basePort int, tlsDir string) error {
 	}
 	fresh := &Cluster{dir: c.dir, tlsDir: tlsDir}
 	for i := range n {
-		fresh.nodes = append(fresh.nodes, Node{Name: fmt.Sprintf("n%d", i+1), ClientAddress: client[i], PeerAddress: peer[i]})
+		fresh.nodes = append(fresh.nodes, Node{Name: fmt.Sprintf("n%d", i+1), ClientAddress: client[i], PeerAddress: peer[i], FixedPorts: basePort != 0})
 	}
 	return c.place(fresh, n)
 }
@@ -152,9 +152,11 @@ func (c *Cluster) Nodes() []Node {
 }
 
 // Addresses returns the client addresses of all nodes.
-func (c *Cluster) Addresses() []string {
+func (c *Cluster) Addresses() []string { return clientAddresses(c.Nodes()) }
+
+func clientAddresses(nodes []Node) []string {
 	var out []string
-	for _, n := range c.Nodes() {
+	for _, n := range nodes {
 		out = append(out, n.ClientAddress)
 	}
 	return out

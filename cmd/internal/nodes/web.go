@@ -12,6 +12,7 @@ const anyPort = "127.0.0.1:0"
 
 // daemonFile is the file that a node writes into its data directory once the node answers requests.
 type daemonFile struct {
+	NodeID         string `json:"node_id"`
 	PID            int    `json:"pid"`
 	RESTAddress    string `json:"rest_address"`
 	ConsoleAddress string `json:"console_address"`
@@ -35,14 +36,9 @@ func (n Node) webArgs() []string {
 
 // freeAgain returns the given address if it is a free loopback port, and anyPort otherwise.
 func freeAgain(address string) string {
-	if host, _, err := net.SplitHostPort(address); err != nil || host != "127.0.0.1" {
+	if host, _, err := net.SplitHostPort(address); err != nil || host != "127.0.0.1" || !isFree(address) {
 		return anyPort
 	}
-	l, err := net.Listen("tcp", address)
-	if err != nil {
-		return anyPort
-	}
-	_ = l.Close() // only tried
 	return address
 }
 

@@ -53,9 +53,10 @@ machine: commands and programs use it without any address, see ` + "`holdfast he
 
 Without --dir, the command starts the current cluster again, or else the cluster in
 ~/.local/share/holdfast/local. The first start chooses free ports and saves them in
-DIR/cluster.json. With --base-port P, node i listens on port P+i-1 for clients and on P+9+i
-for other nodes. Each node also serves the console and the REST API on free ports; --output
-json shows these ports for all nodes.
+DIR/cluster.json. If another program has taken one of them since, the node moves to a free
+port. With --base-port P, node i always listens on port P+i-1 for clients and on P+9+i for
+other nodes. Each node also serves the console and the REST API on free ports; --output json
+shows these ports for all nodes.
 
 Checkpoints go to DIR/checkpoints, unless a job names another place or the memory backend.
 Savepoints may be written below DIR/savepoints, which is where ` + "`holdfast savepoint`" + ` and
@@ -107,7 +108,7 @@ func (a *Commands) startCluster(ctx context.Context, f startFlags) error {
 	if err := core.AllowData(c, f.dataRoots...); err != nil {
 		return err
 	}
-	started, added, err := a.launch(c, f.roots)
+	started, added, err := a.launch(ctx, c, f.roots)
 	if err != nil {
 		return err
 	}
@@ -147,9 +148,12 @@ func (a *Commands) tellCurrent(c *nodes.Cluster, notCurrent error) error {
 
 // launch starts the named nodes, or all nodes if `names` is empty, and does not wait for them. It also returns the newly allowed
 // storage roots.
-func (a *Commands) launch(c *nodes.Cluster, roots []string, names ...string) (started []nodes.Node, added []string, err error) {
+func (a *Commands) launch(ctx context.Context, c *nodes.Cluster, roots []string, names ...string) (started []nodes.Node, added []string, err error) {
 	binary, err := procs.Find("holdfastd", "HOLDFASTD")
 	if err != nil {
+		return nil, nil, err
+	}
+	if err := a.LeaveTakenPorts(ctx, c, names...); err != nil {
 		return nil, nil, err
 	}
 	if added, err = core.AllowRoots(c, roots); err != nil {
@@ -305,27 +309,44 @@ func (a *Commands) printStopped(c *nodes.Cluster, stopped []nodes.Node) error {
 // Node returns `holdfast node`.
 func (a *Commands) Node() *cobra.Command {
 	cmd := a.ParentCommand("node", core.GroupCluster, "List, kill, start, add and remove nodes of a local cluster",
-		"  holdfast node list\n  holdfast node kill n2\n  holdfast node start n2\n  holdfast node add")
+		"  holdfast node list\n  holdfast node kill leader\n  holdfast node start n2\n  holdfast node add")
 	list := a.Status()
 	list.Use, list.Short, list.Example = "list", "List the nodes, as `holdfast cluster status` does", "  holdfast node list"
 	cmd.AddCommand(list, a.nodeKillCommand(), a.nodeStartCommand(), a.nodeAddCommand(), a.nodeRemoveCommand())
 	return cmd
 }
 
+// leaderWord stands for the node that leads, in the place of a node's name.
+const leaderWord = "leader"
+
+// localNode returns the node that the user means by a name or by leaderWord.
+func (a *Commands) localNode(ctx context.Context, c *nodes.Cluster, name string) (nodes.Node, error) {
+	if name != leaderWord {
+		return c.Node(name)
+	}
+	progress := render.StartProgress(a.Stderr, "looking for the leader")
+	defer progress.Stop()
+	return c.Leader(ctx, a.Patience)
+}
+
 func (a *Commands) nodeKillCommand() *cobra.Command {
 	var dir string
 	cmd := &cobra.Command{
 		Use: "kill NODE", Short: "Kill a node with SIGKILL, to simulate a crash", Args: core.Exactly("NODE"),
-		Example: "  holdfast node kill n2", ValidArgsFunction: completeLocalNodes(&dir),
+		Long:    "NODE is the name of a node, or `leader` for the node that leads at the moment.",
+		Example: "  holdfast node kill leader\n  holdfast node kill n2", ValidArgsFunction: completeLocalNodes(&dir, leaderWord),
 	}
 	core.DirFlag(cmd, &dir)
-	cmd.RunE = a.Do(func(_ context.Context, args []string) error {
+	cmd.RunE = a.Do(func(ctx context.Context, args []string) error {
 		c, err := a.OpenLocal(dir)
 		if err != nil {
 			return err
 		}
-		n, err := c.Kill(args[0])
+		n, err := a.localNode(ctx, c, args[0])
 		if err != nil {
+			return err
+		}
+		if n, err = c.Kill(n.Name); err != nil {
 			return err
 		}
 		return a.Print(map[string]any{"killed": n.Name, "pid": n.Pid}, func(w io.Writer) error {
@@ -348,7 +369,10 @@ func (a *Commands) nodeStartCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		started, added, err := a.launch(c, nil, args[0])
+		if args[0] == leaderWord {
+			return exit.Errorf(exit.Usage, "a node that is not running does not lead; give its name, or start all such nodes with `holdfast cluster start --dir %s`", c.Dir())
+		}
+		started, added, err := a.launch(ctx, c, nil, args[0])
 		if err != nil {
 			return err
 		}

@@ -152,7 +152,7 @@ func (a *Commands) growLocal(ctx context.Context, c *nodes.Cluster) error {
 	if err != nil {
 		return err
 	}
-	started, _, err := a.launch(c, nil, n.Name)
+	started, _, err := a.launch(ctx, c, nil, n.Name)
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,8 @@ func (a *Commands) nodeRemoveCommand() *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{
 		Use: "remove NODE", Short: "Remove a node from the cluster and stop it; its files stay", Args: core.Exactly("NODE"),
-		Example: "  holdfast node remove n3", ValidArgsFunction: completeLocalNodes(&dir),
+		Long:    "NODE is the name of a node, or `leader` for the node that leads at the moment.",
+		Example: "  holdfast node remove n3", ValidArgsFunction: completeLocalNodes(&dir, leaderWord),
 	}
 	core.DirFlag(cmd, &dir)
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if the cluster could not lose another node afterwards")
@@ -185,7 +186,7 @@ func (a *Commands) nodeRemoveCommand() *cobra.Command {
 		if err != nil {
 			return err
 		}
-		n, err := c.Node(args[0])
+		n, err := a.localNode(ctx, c, args[0])
 		if err != nil {
 			return err
 		}
@@ -208,8 +209,9 @@ func (a *Commands) nodeRemoveCommand() *cobra.Command {
 	return cmd
 }
 
-// completeLocalNodes completes node names from the cluster in --dir, or else from the current cluster.
-func completeLocalNodes(dir *string) core.Completion {
+// completeLocalNodes completes node names from the cluster in --dir, or else from the current cluster. It also offers
+// the words in `more`.
+func completeLocalNodes(dir *string, more ...string) core.Completion {
 	return func(_ *cobra.Command, args []string, word string) (out []string, _ cobra.ShellCompDirective) {
 		c, err := (&Commands{&core.App{}}).OpenLocal(*dir)
 		if err != nil || len(args) > 0 {
@@ -218,6 +220,11 @@ func completeLocalNodes(dir *string) core.Completion {
 		for _, n := range c.Nodes() {
 			if strings.HasPrefix(n.Name, word) {
 				out = append(out, cobra.CompletionWithDesc(n.Name, n.ClientAddress))
+			}
+		}
+		for _, w := range more {
+			if strings.HasPrefix(w, word) {
+				out = append(out, w)
 			}
 		}
 		return out, core.NoFiles

@@ -1,6 +1,7 @@
 package core
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,12 +92,24 @@ func isCurrent(c *nodes.Cluster) bool {
 	return err == nil && l != nil && l.Dir == c.Dir()
 }
 
-// RefreshCurrent updates the stored addresses of the current cluster after its set of nodes has changed.
+// RefreshCurrent updates the stored addresses of the current cluster after its nodes or their addresses have changed.
 func RefreshCurrent(c *nodes.Cluster) error {
 	if !isCurrent(c) {
 		return nil
 	}
 	return localOf(c).Save()
+}
+
+// LeaveTakenPorts moves the named nodes, or all nodes, from ports that other programs have taken, and tells the user.
+func (a *App) LeaveTakenPorts(ctx context.Context, c *nodes.Cluster, names ...string) error {
+	moves, err := c.LeaveTakenPorts(ctx, names...)
+	if err != nil || len(moves) == 0 {
+		return err
+	}
+	for _, m := range moves {
+		a.Note("%s", m)
+	}
+	return RefreshCurrent(c)
 }
 
 // LeaveCurrent stops using a stopped local cluster as the default. The context that was current before that cluster becomes current

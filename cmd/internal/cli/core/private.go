@@ -137,6 +137,9 @@ func (a *App) startLocal(ctx context.Context, binary string, p PrivateNode) (*no
 	if err != nil {
 		return nil, err
 	}
+	if err := a.LeaveTakenPorts(ctx, c); err != nil {
+		return nil, err
+	}
 	c.Bound = true
 	c.Flags = append(c.Flags, p.Flags...)
 	if p.Metrics != "" {
