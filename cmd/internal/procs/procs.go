@@ -21,6 +21,8 @@ type Spec struct {
 	Args []string
 	// Env is added to this process's environment, and overrides variables of the same name.
 	Env []string
+	// OnlyEnv makes Env the whole environment.
+	OnlyEnv bool
 	// Dir is the working directory, and User the identity. By default both are the same as this process's.
 	Dir  string
 	User *syscall.Credential
@@ -64,6 +66,9 @@ func Start(spec Spec) (*Process, error) {
 	cmd := exec.Command(spec.Path, spec.Args...)
 	cmd.Dir = spec.Dir
 	cmd.Env = append(os.Environ(), spec.Env...)
+	if spec.OnlyEnv {
+		cmd.Env = append([]string{}, spec.Env...) // nil would mean this process's environment
+	}
 	// Assign only non-nil files, because an interface that holds a nil *os.File is not nil.
 	if spec.Stdout != nil {
 		cmd.Stdout = spec.Stdout
@@ -161,6 +166,7 @@ func (p *Process) Stop(grace time.Duration) error {
 	if err := p.SignalGroup(syscall.SIGTERM); err != nil {
 		return err
 	}
+	_ = p.SignalGroup(syscall.SIGCONT) // a stopped process could not act on SIGTERM
 	timer := time.NewTimer(grace)
 	defer timer.Stop()
 	select {

@@ -37,6 +37,15 @@ func TestMain(m *testing.M) {
 		signal.Ignore(syscall.SIGTERM)
 		fmt.Println("ready")
 		<-time.After(10 * time.Minute)
+	case "freezer":
+		// Freezes a process and is then killed.
+		pid, _ := strconv.Atoi(os.Getenv("PID"))
+		thaw, err := Freeze(pid)
+		if err != nil {
+			panic(err)
+		}
+		<-time.After(10 * time.Minute)
+		_ = thaw()
 	case "parent":
 		// Starts a bound child and is then killed.
 		p, err := Start(Spec{Path: os.Args[0], Args: []string{"grandchild"}, Env: []string{childEnv + "=wait"}, DieWithParent: true})

@@ -28,6 +28,11 @@ type Run struct {
 	JobName      string       `json:"job_name,omitempty"`
 	JobID        string       `json:"job_id,omitempty"`
 	Processes    []RunProcess `json:"processes"`
+	// Pid is that of the run itself. Restarts is set if the run always replaces a process that dies, and ReplacesSilent if it also
+	// replaces one that hangs. Releases up to 0.5.0 recorded none of these.
+	Pid            int  `json:"pid,omitempty"`
+	Restarts       bool `json:"restarts,omitempty"`
+	ReplacesSilent bool `json:"replaces_silent,omitempty"`
 }
 
 // RunProcess is one process of a run and the files that it writes.
@@ -63,6 +68,15 @@ func OpenJournal(dir, submissionID, program, jobName string) (*Journal, error) {
 }
 
 func runPath(dir, submissionID string) string { return filepath.Join(dir, submissionID+".json") }
+
+// Describe records what a supervisor does about its processes, for `holdfast drill`.
+func (j *Journal) Describe(s *Supervisor) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.run.Pid = os.Getpid()
+	j.run.Restarts = s.cfg.Restart && s.cfg.GiveUp == 0
+	j.run.ReplacesSilent = s.cfg.Silence.Timeout > 0
+}
 
 // Started records that a process has started.
 func (j *Journal) Started(p Process) error {

@@ -1,5 +1,5 @@
 // Package supervise keeps workers running. It starts them, notifies the cluster immediately when one exits, starts a replacement,
-// and finally stops them all.
+// also for a worker that hangs, and finally stops them all.
 package supervise
 
 import (
@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strconv"
 	"strings"
 	"sync"
@@ -42,6 +43,8 @@ type Config struct {
 	// Over is called when a process has ended, with the number of consecutive exits in that process's slot. Over returns true if no
 	// replacement is needed. If Over is nil, only failed processes are replaced.
 	Over func(ctx context.Context, exit procs.Exit, ends int) bool
+	// Silence says when a worker that hangs is killed.
+	Silence Silence
 	// Grace is the time between SIGTERM and SIGKILL.
 	Grace time.Duration
 	// Report tells the cluster that a process is gone. It may be slow.
@@ -74,6 +77,10 @@ const (
 	Exited       Kind = "exited"
 	Waiting      Kind = "restart_in"
 	ReportFailed Kind = "report_failed"
+	// Silent means that the process is about to be killed because it has hung for Event.Delay.
+	Silent Kind = "silent"
+	// Held means that the cluster has given the process up, but a debugger holds the process.
+	Held Kind = "held"
 )
 
 // Event is something that happened to a process.
@@ -83,6 +90,8 @@ type Event struct {
 	Exit    procs.Exit
 	Delay   time.Duration
 	Err     error
+	// Cause says why a process is Silent or Held.
+	Cause string
 }
 
 // Process is one running operator process.
@@ -105,6 +114,8 @@ type Supervisor struct {
 	mu      sync.Mutex
 	running map[int]Process
 	handles map[int]*procs.Process
+	// `blocked` counts the processes of each slot that were killed because they had no pulse.
+	blocked map[int]int
 	// `stopping` is set to prevent further processes from starting.
 	stopping bool
 	reports  sync.WaitGroup
@@ -115,7 +126,7 @@ type Supervisor struct {
 func New(cfg Config) *Supervisor {
 	return &Supervisor{
 		cfg: cfg, submissionID: randomID(),
-		running: map[int]Process{}, handles: map[int]*procs.Process{},
+		running: map[int]Process{}, handles: map[int]*procs.Process{}, blocked: map[int]int{},
 	}
 }
 
@@ -171,7 +182,7 @@ func (s *Supervisor) keep(ctx context.Context, slot int) error {
 	delay, ends := s.cfg.MinDelay, 0
 	for ctx.Err() == nil {
 		began := time.Now()
-		exit, err := s.one(slot)
+		exit, err := s.one(ctx, slot)
 		if err != nil || ctx.Err() != nil {
 			return err
 		}
@@ -206,14 +217,22 @@ func (s *Supervisor) over(ctx context.Context, exit procs.Exit, ends int) bool {
 }
 
 // `one` starts a single process and waits for it to end.
-func (s *Supervisor) one(slot int) (procs.Exit, error) {
+func (s *Supervisor) one(ctx context.Context, slot int) (procs.Exit, error) {
 	handle, p, err := s.start(slot)
 	if err != nil || handle == nil {
 		return procs.Exit{}, err
 	}
 	s.event(Event{Kind: Started, Process: p})
+	ctx, stopWatching := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	if s.cfg.Silence.Timeout > 0 {
+		watching.Go(bug.Guarded(func() { s.watchSilence(ctx, p) }))
+	}
 	s.echo(p, handle.Done())
 	<-handle.Done()
+	stopWatching()
+	watching.Wait()
+	_ = os.Remove(s.pulseFile(p)) // few processes leave one behind
 	s.mu.Lock()
 	delete(s.running, slot)
 	delete(s.handles, slot)
@@ -236,7 +255,7 @@ func (s *Supervisor) start(slot int) (*procs.Process, Process, error) {
 	}
 	p := Process{Slot: slot, ProcessID: randomID(), Out: files.Out.Name(), Log: files.Log.Name()}
 	handle, err := procs.Start(procs.Spec{
-		Path: s.cfg.Path, Args: s.cfg.Args, Env: append(s.environment(p.ProcessID), s.readyEnvironment(slot)...),
+		Path: s.cfg.Path, Args: s.cfg.Args, Env: append(s.environment(p), s.readyEnvironment(slot)...),
 		Stdout: files.Out, Stderr: files.Log, DieWithParent: true,
 	})
 	_ = files.Close() // the child writes through its own handles
@@ -248,7 +267,7 @@ func (s *Supervisor) start(slot int) (*procs.Process, Process, error) {
 	return handle, p, nil
 }
 
-func (s *Supervisor) environment(processID string) []string {
+func (s *Supervisor) environment(p Process) []string {
 	parallelism := strconv.Itoa(s.cfg.Parallelism)
 	if s.cfg.Parallelism == 0 {
 		parallelism = "auto"
@@ -257,9 +276,12 @@ func (s *Supervisor) environment(processID string) []string {
 	env = append(env,
 		"HOLDFAST_ADDRESS="+strings.Join(s.cfg.Addresses, ","),
 		"HOLDFAST_SUBMISSION_ID="+s.submissionID,
-		"HOLDFAST_PROCESS_ID="+processID,
+		"HOLDFAST_PROCESS_ID="+p.ProcessID,
 		"HOLDFAST_PARALLELISM="+parallelism,
 	)
+	if s.cfg.Silence.Timeout > 0 {
+		env = append(env, pulseVariable+"="+s.pulseFile(p))
+	}
 	if s.cfg.JobName != "" {
 		env = append(env, "HOLDFAST_JOB_NAME="+s.cfg.JobName)
 	}

@@ -51,6 +51,8 @@ func TestMain(m *testing.M) {
 		}
 	case "wait":
 		<-time.After(10 * time.Minute)
+	case "pulse", "no-pulse", "traced":
+		hang(os.Getenv(childEnv))
 	case "stubborn":
 		signal.Ignore(syscall.SIGTERM)
 		<-time.After(10 * time.Minute)

@@ -19,6 +19,7 @@ func (r *runner) lookForJoined(ctx context.Context, list []*holdfastv1.JobSummar
 	job, err := jobs.Describe(ctx, r.cluster, live[r.searched%len(live)].GetJobId())
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.noteContacts(job)
 	switch {
 	case err != nil || !r.worksOn(job):
 		r.searched++

@@ -54,8 +54,8 @@ wherever they run. That needs the role read-state.`,
 	return cmd
 }
 
-// runsDir returns the directory in which runs are recorded.
-func runsDir() (string, error) {
+// RunsDir returns the directory in which runs are recorded.
+func RunsDir() (string, error) {
 	dir, err := contexts.DataDir()
 	return filepath.Join(dir, "runs"), err
 }
@@ -75,7 +75,7 @@ func (a *Commands) logs(ctx context.Context, job string, f logsFlags) error {
 		return err
 	}
 	find := func() ([]processView, error) {
-		dir, err := runsDir()
+		dir, err := RunsDir()
 		if err != nil {
 			return nil, err
 		}

@@ -26,13 +26,15 @@ const (
 	runGrace    = 10 * time.Second
 	// runExitTimeout suffices because the processes learn from their state hosts that the job has ended.
 	runExitTimeout = 5 * time.Second
+	// runSilenceTimeout comes on top of the cluster's session timeout.
+	runSilenceTimeout = 5 * time.Second
 )
 
 type runFlags struct {
 	parallelism, standby, giveUp int
 	job, logDir, restart         string
 	minDelay, maxDelay           time.Duration
-	exitTimeout                  time.Duration
+	exitTimeout, silenceTimeout  time.Duration
 	restore                      restoreFlags
 	release                      releaseFlags
 	local                        bool
@@ -51,6 +53,10 @@ continues from the job's state unless --fresh is given. It is refused if it lack
 job's states, unless --allow-drop names them. A job that has ended is continued in the same
 way while its state is kept. With the same version, --fresh replaces a job that is suspended,
 and leaves a running job as it is.
+
+A process that hangs is killed and replaced once the cluster has given it up. It hangs if it
+stays stopped for --silence-timeout, or if a call blocks all threads of Python for three times
+as long. A process that a debugger holds, or that only cannot reach the cluster, is left alone.
 
 With --local no cluster is needed. The command starts a private node, prints the program's
 output, and stops the node when it ends. The job may use the files below the current directory.
@@ -101,6 +107,7 @@ has died for the fourth time.`,
 	flags.DurationVar(&f.maxDelay, "restart-max-delay", runMaxDelay, "longest pause")
 	flags.IntVar(&f.giveUp, "restart-attempts", 0, "give up after a process has exited this many `times` in a row, each within 10 s of its start; 0: no limit")
 	flags.DurationVar(&f.exitTimeout, "exit-timeout", runExitTimeout, "how long the program may run after its job has ended, to exit or to submit its next job")
+	flags.DurationVar(&f.silenceTimeout, "silence-timeout", runSilenceTimeout, "how long a process may hang after the cluster has given it up; 0: it is never replaced")
 	flags.BoolVar(&f.local, "local", false, "run the job on a private node, without a cluster")
 	core.DataRootFlag(cmd, &f.dataRoots)
 	f.restore.register(cmd)
@@ -152,6 +159,8 @@ func (f *runFlags) check() error {
 		return exit.Errorf(exit.Usage, "--data-root needs --local; on a cluster, set connector.allowed-roots on the nodes")
 	case f.exitTimeout < 0:
 		return exit.Errorf(exit.Usage, "--exit-timeout must be 0 or more, got %s", f.exitTimeout)
+	case f.silenceTimeout != 0 && f.silenceTimeout < time.Second:
+		return exit.Errorf(exit.Usage, "--silence-timeout must be 0, or at least 1s, got %s", f.silenceTimeout)
 	case f.standby < 0:
 		return exit.Errorf(exit.Usage, "--standby must be 0 or more, got %d", f.standby)
 	case f.restart != "on-failure" && f.restart != "never":
@@ -187,7 +196,13 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 		return err
 	}
 	defer c.Close()
-	r := &runner{app: a, cluster: c, jobName: f.job, events: a.Stdout, fresh: f.release.fresh, exitTimeout: f.exitTimeout, processes: map[string]bool{}}
+	r := &runner{
+		app: a, cluster: c, jobName: f.job, events: a.Stdout, fresh: f.release.fresh, exitTimeout: f.exitTimeout,
+		processes: map[string]bool{}, contacts: map[string]contact{},
+	}
+	if f.restart == "never" {
+		f.silenceTimeout = 0 // nothing would replace the process
+	}
 	if f.local {
 		r.localSince = time.Now()
 		r.failures, _ = base.Stderr.(*failureLog)
@@ -213,6 +228,7 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 		Parallelism: max(f.parallelism, 0), JobName: f.job, Logs: logs,
 		Restart: f.restart == "on-failure", MinDelay: f.minDelay, MaxDelay: f.maxDelay, GiveUp: f.giveUp,
 		Grace: runGrace, Report: r.report, Event: r.event, Over: r.over,
+		Silence: supervise.Silence{Timeout: f.silenceTimeout, Pid: r.workerPid, GivenUp: r.givenUp},
 	})
 	closeProbe, err := openProbe(r.supervisor, ready)
 	if err != nil {
@@ -220,21 +236,22 @@ func (a *Commands) supervise(ctx context.Context, f runFlags, name string, base 
 	}
 	defer closeProbe()
 	r.submission = r.supervisor.SubmissionID()
-	r.journal = openJournal(r.submission, name, f.job)
+	r.journal = openJournal(r.supervisor, name, f.job)
 	return r.run(ctx)
 }
 
 // openJournal opens the journal that `holdfast logs` reads. It returns nil if there is nowhere to store a journal. The run then
 // continues without one.
-func openJournal(submission, program, job string) *supervise.Journal {
-	dir, err := runsDir()
+func openJournal(s *supervise.Supervisor, program, job string) *supervise.Journal {
+	dir, err := RunsDir()
 	if err != nil {
 		return nil
 	}
-	j, err := supervise.OpenJournal(dir, submission, program, job)
+	j, err := supervise.OpenJournal(dir, s.SubmissionID(), program, job)
 	if err != nil {
 		return nil
 	}
+	j.Describe(s)
 	return j
 }
 

@@ -68,6 +68,8 @@ type runner struct {
 	// `processes` holds the ids of those processes, and `searched` counts the jobs in which lookForJoined has found none of them.
 	processes map[string]bool
 	searched  int
+	// `contacts` holds those that have connected to the cluster, by id.
+	contacts map[string]contact
 	// `overstayed` is set if the run stops processes that have outlived their job.
 	overstayed bool
 	// lateExit is how the program failed after its job had ended, if it did.
@@ -207,6 +209,7 @@ func (r *runner) look(ctx context.Context) bool {
 	if r.journal != nil {
 		_ = r.journal.Job(id, job.GetSummary().GetName()) // `holdfast logs` then knows the run by its processes
 	}
+	r.noteContacts(job)
 	r.warn(job)
 	r.warnOfSinks(job)
 	if !r.localSince.IsZero() && r.failure == nil && !r.ended {
@@ -377,6 +380,7 @@ type runLine struct {
 	Exit      string `json:"exit,omitempty"`
 	LastWords string `json:"last_words,omitempty"`
 	DelayMs   int64  `json:"delay_ms,omitempty"`
+	Cause     string `json:"cause,omitempty"`
 }
 
 func (r *runner) line(v runLine, format string, args ...any) {
@@ -392,7 +396,7 @@ func (r *runner) line(v runLine, format string, args ...any) {
 // event prints an event of the supervisor.
 func (r *runner) event(e supervise.Event) {
 	p, s := e.Process, r.app.Style
-	v := runLine{Event: string(e.Kind), Process: &p.Slot, Pid: p.Pid, ProcessID: p.ProcessID, Out: p.Out, Log: p.Log}
+	v := runLine{Event: string(e.Kind), Process: &p.Slot, Pid: p.Pid, ProcessID: p.ProcessID, Out: p.Out, Log: p.Log, Cause: e.Cause}
 	switch e.Kind {
 	case supervise.Started:
 		r.mu.Lock()
@@ -430,6 +434,10 @@ func (r *runner) event(e supervise.Event) {
 	case supervise.Waiting:
 		v.DelayMs = e.Delay.Milliseconds()
 		r.line(v, "process %d starts again in %d ms", p.Slot+1, e.Delay.Milliseconds())
+	case supervise.Silent:
+		r.line(v, "process %d (pid %d) %s: the cluster has given it up, and it has stayed silent for another %s; %s", p.Slot+1, p.Pid, s.Red("is killed"), e.Delay, e.Cause)
+	case supervise.Held:
+		r.line(v, "process %d (pid %d) is not replaced: the cluster has given it up, but %s", p.Slot+1, p.Pid, e.Cause)
 	case supervise.ReportFailed:
 		r.app.Note("the end of pid %d could not be reported: %v", p.Pid, e.Err)
 	}

@@ -27,6 +27,7 @@ from holdfast.connectors.onnodes import Sources
 from holdfast.connectors.sourceplan import SourcePlan
 from holdfast.engine.probe.functiontimes import SAMPLE_EVERY, sample
 from holdfast.engine.probe.loglines import LogLines
+from holdfast.engine.probe.pulse import Pulse
 from holdfast.engine.probe.readiness import Probe, Readiness
 from holdfast.engine.rowcodec.edition import RELEASE_030
 from holdfast.engine.slot.attempt import Program
@@ -137,6 +138,7 @@ class Execution:
         _garbage.job_begins()
         if self._program.forwards_logs:
             self._log_lines.install()
+        pulse = Pulse()
         try:
             probe = Probe(self._readiness)
             work()
@@ -146,6 +148,7 @@ class Execution:
             log.log(logging.INFO if isinstance(error, StoppedError) else logging.ERROR, "%s", error)
             raise
         finally:
+            pulse.close()
             if probe is not None:
                 probe.close()
             if _garbage.job_ends():
