@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/demo"
 	"github.com/holdfast-io/holdfast/cmd/internal/democheck"
+	"github.com/holdfast-io/holdfast/cmd/internal/drill"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
@@ -43,7 +44,7 @@ JSON. The exit code is 1 if a count is wrong or a process did not recover.`,
 
 func (a *app) demo(ctx context.Context, cfg demo.Config) error {
 	cfg.User, cfg.Host = core.UserName(), core.HostName()
-	cfg.Timeline = a.demoTimeline()
+	cfg.Timeline = a.timeline()
 	cfg.Verdict = func(r demo.Result) { a.demoVerdict(r) }
 	return demoError(demo.Run(ctx, cfg))
 }
@@ -63,15 +64,15 @@ If the output is not a terminal, its last line is the result as JSON.`,
 	}
 	bin := cmd.Flags().String("postgres-bin", "", "`directory` with initdb and postgres (default: the installed ones)")
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
-		result, err := demo.RunViews(ctx, a.demoTimeline(), *bin)
+		result, err := demo.RunViews(ctx, a.timeline(), *bin)
 		a.demoVerdict(result)
 		return demoError(err)
 	})
 	return cmd
 }
 
-func (a *app) demoTimeline() *demo.Timeline {
-	return &demo.Timeline{Out: a.Stdout, Style: a.Style, JSON: a.Format == render.FormatJSON}
+func (a *app) timeline() *drill.Timeline {
+	return &drill.Timeline{Out: a.Stdout, Style: a.Style, JSON: a.Format == render.FormatJSON}
 }
 
 // demoVerdict prints the result as JSON, unless a person is reading.

@@ -19,6 +19,7 @@ const firstScreen = `holdfast: stateful stream processing over Kafka
   holdfast list                       list the jobs
   holdfast describe JOB               show its positions, state and failures
   holdfast state list JOB             read its state
+  holdfast drill JOB                  test it while its processes are killed
   holdfast stop JOB                   end it with a savepoint
 
 ` + "`holdfast help` lists all commands, `holdfast help flags` the flags of each.\n"
@@ -87,8 +88,8 @@ const environmentHelp = `A flag takes precedence over a variable.
                            there once all of them are ready
 
 With -o json, results are JSON on stdout: one value, or one on each line with --watch and
-from run, demo, diff, state scan and dead-letters list. Fields are only ever added. Progress
-and errors are on stderr.`
+from run, demo, drill, diff, state scan and dead-letters list. Fields are only ever added.
+Progress and errors are on stderr.`
 
 // addHelp adds the `help` command and its topics.
 func addHelp(root *cobra.Command) {

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
+	"github.com/holdfast-io/holdfast/cmd/internal/drill"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
@@ -30,8 +31,8 @@ const (
 	stepLimit = 30 * time.Second
 	// runLimit is the longest that the demo may take to reach its verdict.
 	runLimit = 90 * time.Second
-	// poll is the interval at which the cluster is polled.
-	poll = 25 * time.Millisecond
+	// remind is how often the demo says what it is waiting for.
+	remind = 2 * time.Second
 	// callPatience is the retry time of a call. It is long enough to outlast an election.
 	callPatience = 10 * time.Second
 	// operatorGrace is the time between SIGTERM and SIGKILL when a worker is stopped.
@@ -46,7 +47,7 @@ type Config struct {
 	Dir string
 	// Keep leaves everything running after the verdict, until the context ends.
 	Keep     bool
-	Timeline *Timeline
+	Timeline *drill.Timeline
 	// Verdict is called once, as soon as the result is known.
 	Verdict func(Result)
 	// User and Host are parts of the output files' names.
@@ -56,14 +57,12 @@ type Config struct {
 // demo holds the state of one run of the demo.
 type demo struct {
 	cfg Config
-	*Timeline
+	drill.Rig
 	dir      string
 	ownDir   bool
 	broker   *kfake.Cluster
-	cluster  *nodes.Cluster
 	holdfast string
 	server   string
-	api      *connect.Cluster
 	traffic  *traffic
 	watch    *watcher
 	super    *supervise.Supervisor
@@ -79,7 +78,8 @@ type demo struct {
 
 // Run runs the demo and prints its verdict. By the time Run returns, all of the demo's processes have ended.
 func Run(ctx context.Context, cfg Config) error {
-	d := &demo{cfg: cfg, Timeline: cfg.Timeline, result: Result{Demo: "failed", Kills: []Kill{}}}
+	d := &demo{cfg: cfg, Rig: newRig(cfg.Timeline), result: Result{Demo: "failed", Kills: []Kill{}}}
+	d.Failure = d.failure
 	began := time.Now()
 	err := d.untilVerdict(ctx)
 	if err == nil {
@@ -102,6 +102,10 @@ func Run(ctx context.Context, cfg Config) error {
 		cfg.Verdict(d.result)
 	}
 	return err
+}
+
+func newRig(timeline *drill.Timeline) drill.Rig {
+	return drill.Rig{Timeline: timeline, Limit: stepLimit, Remind: remind}
 }
 
 func (d *demo) untilVerdict(ctx context.Context) error {
@@ -149,8 +153,8 @@ func (d *demo) prepare(context.Context) (err error) {
 	if d.broker, err = startBroker(); err != nil {
 		return fmt.Errorf("start the embedded broker: %w", err)
 	}
-	d.text("\nThree nodes, a Kafka topic and a job that counts words.\nEach process is killed in turn, and in the end every count is checked.\n\n")
-	d.say("an embedded Kafka broker listens on %s", d.brokers())
+	d.Text("\nThree nodes, a Kafka topic and a job that counts words.\nEach process is killed in turn, and in the end every count is checked.\n\n")
+	d.Say("an embedded Kafka broker listens on %s", d.brokers())
 	return nil
 }
 
@@ -179,25 +183,25 @@ func (d *demo) brokers() string { return strings.Join(d.broker.ListenAddrs(), ",
 func (d *demo) outputDir() string { return filepath.Join(d.dir, "output") }
 
 func (d *demo) startCluster(ctx context.Context) (err error) {
-	if d.cluster, err = nodes.Create(filepath.Join(d.dir, "cluster"), nodeCount, 0, ""); err != nil {
+	if d.Cluster, err = nodes.Create(filepath.Join(d.dir, "cluster"), nodeCount, 0, ""); err != nil {
 		return err
 	}
-	d.cluster.Bound, d.cluster.NoCheckpointDir = true, !d.storesFiles
-	d.cluster.Flags = d.nodeFlags
-	if _, err = d.cluster.Start(d.server); err != nil {
+	d.Cluster.Bound, d.Cluster.NoCheckpointDir = true, !d.storesFiles
+	d.Cluster.Flags = d.nodeFlags
+	if _, err = d.Cluster.Start(d.server); err != nil {
 		return err
 	}
-	if err = d.slowly("the nodes to serve", func() error { return d.cluster.WaitServing(ctx, stepLimit) }); err != nil {
+	if err = d.Slowly("the nodes to serve", func() error { return d.Cluster.WaitServing(ctx, stepLimit) }); err != nil {
 		return err
 	}
-	if d.api, err = connect.Open(d.cluster.Addresses(), callPatience, nil); err != nil {
+	if d.API, err = connect.Open(d.Cluster.Addresses(), callPatience, nil); err != nil {
 		return err
 	}
-	leader, err := d.leader(ctx, "")
+	leader, err := d.Leader(ctx)
 	if err != nil {
 		return err
 	}
-	d.say("%d nodes are up, and %s leads", nodeCount, leader.Name)
+	d.Say("%d nodes are up, and %s leads", nodeCount, leader.Name)
 	return nil
 }
 
@@ -207,7 +211,7 @@ func (d *demo) startTraffic(ctx context.Context) (err error) {
 	}
 	// The traffic outlives this step, and runs until `drain` stops the traffic.
 	d.traffic.start(context.WithoutCancel(ctx))
-	d.say("%g records a second are written from here on, whatever dies", d.cfg.RecordsPerSecond)
+	d.Say("%g records a second are written from here on, whatever dies", d.cfg.RecordsPerSecond)
 	if err := d.settle(ctx); err != nil {
 		return err
 	}
@@ -215,7 +219,7 @@ func (d *demo) startTraffic(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	d.say("process %d counts them, with a checkpoint each second", worker.Pid)
+	d.Say("process %d counts them, with a checkpoint each second", worker.Pid)
 	return nil
 }
 
@@ -230,12 +234,12 @@ func (d *demo) cleanUp(keepFiles bool) error {
 		<-d.superDone //nolint:errcheck // the result is already known
 		d.stopWatch()
 	}
-	if d.api != nil {
-		d.api.Close()
+	if d.API != nil {
+		d.API.Close()
 	}
-	if d.cluster != nil {
+	if d.Cluster != nil {
 		// If the directory is kept, stop the nodes gracefully.
-		_, err := d.cluster.Stop(d.ownDir)
+		_, err := d.Cluster.Stop(d.ownDir)
 		errs = append(errs, err)
 	}
 	if d.broker != nil {
@@ -244,7 +248,7 @@ func (d *demo) cleanUp(keepFiles bool) error {
 	if d.ownDir && !keepFiles {
 		errs = append(errs, os.RemoveAll(d.dir))
 	} else if d.dir != "" {
-		d.text("\nData, output and logs are in %s\n", d.dir)
+		d.Text("\nData, output and logs are in %s\n", d.dir)
 	}
 	return errors.Join(errs...)
 }

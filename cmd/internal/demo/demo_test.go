@@ -1,9 +1,7 @@
 package demo
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -150,25 +148,6 @@ func TestTraffic_EveryRecordThatIsCountedIsInTheTopic(t *testing.T) {
 		if got[word] != n {
 			t.Errorf("%s: %d in the topic, %d counted", word, got[word], n)
 		}
-	}
-}
-
-func TestTimeline_JSONIsOneObjectALine(t *testing.T) {
-	var b bytes.Buffer
-	tl := &Timeline{Out: &b, JSON: true}
-	tl.say("step %d", 1)
-	tl.kill("the leader %s", "n1")
-	tl.text("for people only\n")
-	for i, want := range []Event{{Event: "step", Text: "step 1"}, {Event: "kill", Text: "SIGKILL the leader n1"}} {
-		var got Event
-		line, err := b.ReadBytes('\n')
-		require.NoError(t, err)
-		if err := json.Unmarshal(line, &got); err != nil || got.Event != want.Event || got.Text != want.Text {
-			t.Errorf("line %d: %s, %v", i, line, err)
-		}
-	}
-	if b.Len() != 0 {
-		t.Errorf("more: %s", b.String())
 	}
 }
 

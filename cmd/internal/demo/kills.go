@@ -7,62 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/grpc"
-
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
-	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
 	"github.com/holdfast-io/holdfast/cmd/internal/supervise"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-// `view` returns one node's view of the cluster.
-func view(ctx context.Context, address string) (*holdfastv1.ClusterServiceDescribeResponse, error) {
-	conn, err := connect.Dial(address, nil)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	return connect.View(ctx, conn)
-}
-
-// `leader` waits until a node reports that it is the leader. `not` names a node to ignore.
-func (d *demo) leader(ctx context.Context, not string) (nodes.Node, error) {
-	var found nodes.Node
-	err := d.until(ctx, "a leader", func(ctx context.Context) (bool, error) {
-		var term uint64
-		for _, n := range d.cluster.Nodes() {
-			if n.Name == not || !n.Running() {
-				continue
-			}
-			v, err := view(ctx, n.ClientAddress)
-			// If two nodes claim to lead, the one with the newer term is right.
-			if err == nil && v.GetLeaderId() != "" && v.GetLeaderId() == v.GetNodeId() && v.GetTerm() >= term {
-				found, term = n, v.GetTerm()
-			}
-		}
-		return found.Name != "", nil
-	})
-	return found, err
-}
-
-// nodeName returns the name of the node with the given id, or the id itself if no node currently knows the name.
-func (d *demo) nodeName(ctx context.Context, id string) string {
-	var answer *holdfastv1.ClusterServiceDescribeResponse
-	err := d.api.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
-		answer, err = connect.View(ctx, conn)
-		return err
-	})
-	if err == nil {
-		for _, m := range answer.GetMembers() {
-			if m.GetNodeId() == id {
-				return m.GetName()
-			}
-		}
-	}
-	return id
-}
 
 // begin records the time and the traffic just before a kill. `job` is the job's description at that moment.
 func (d *demo) begin(what string, pid int, job *holdfastv1.JobDescription) (*Kill, *gap) {
@@ -86,7 +36,7 @@ func (d *demo) working(ctx context.Context) (*holdfastv1.JobDescription, supervi
 
 // `flows` waits until a record that was produced after the kill has been counted and printed.
 func (d *demo) flows(ctx context.Context, g *gap) error {
-	return d.until(ctx, "the flow to go on", func(context.Context) (bool, error) {
+	return d.Until(ctx, "the flow to go on", func(context.Context) (bool, error) {
 		select {
 		case <-g.flows:
 			return true, nil
@@ -108,14 +58,14 @@ func (d *demo) recovered(ctx context.Context, k *Kill, g *gap) error {
 		return err
 	}
 	d.result.Kills = append(d.result.Kills, *k)
-	d.then("no new count for %d ms; the next checkpoint after %d ms", k.GapMs, k.CheckpointMs)
+	d.Then("no new count for %d ms; the next checkpoint after %d ms", k.GapMs, k.CheckpointMs)
 	return nil
 }
 
 // nextCheckpoint returns the time from the kill to the completion of the next checkpoint. The completion time comes from the
 // leader's clock, and the leader runs on this machine.
 func (d *demo) nextCheckpoint(ctx context.Context, k *Kill) (int64, error) {
-	list, err := jobs.Call(ctx, d.api, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.ListCheckpointsResponse, error) {
+	list, err := jobs.Call(ctx, d.API, func(ctx context.Context, s holdfastv1.JobServiceClient) (*holdfastv1.ListCheckpointsResponse, error) {
 		return s.ListCheckpoints(ctx, &holdfastv1.ListCheckpointsRequest{Job: jobName})
 	})
 	if err != nil {
@@ -142,7 +92,7 @@ func (d *demo) settle(ctx context.Context) error {
 		return err
 	}
 	first := job.GetSummary().GetLatestCompletedCheckpoint()
-	return d.until(ctx, "a checkpoint to complete", func(ctx context.Context) (bool, error) {
+	return d.Until(ctx, "a checkpoint to complete", func(ctx context.Context) (bool, error) {
 		job, err := d.describe(ctx)
 		return err == nil && job.GetSummary().GetLatestCompletedCheckpoint() >= first+2, nil
 	})
@@ -150,7 +100,7 @@ func (d *demo) settle(ctx context.Context) error {
 
 // killLeader kills the leader, waits for a new one and for records to flow, and restarts the node.
 func (d *demo) killLeader(ctx context.Context) error {
-	old, err := d.leader(ctx, "")
+	old, err := d.Leader(ctx)
 	if err != nil {
 		return err
 	}
@@ -159,19 +109,20 @@ func (d *demo) killLeader(ctx context.Context) error {
 		return err
 	}
 	k, g := d.begin("leader", old.Pid, job)
-	if _, err := d.cluster.Kill(old.Name); err != nil {
+	startAgain, err := d.KillNode(old)
+	if err != nil {
 		return err
 	}
 	d.result.LeaderKills++
-	d.kill("the leader %s (pid %d)", old.Name, old.Pid)
+	d.Kill("the leader %s (pid %d)", old.Name, old.Pid)
 	// Wait for the election and for the record flow concurrently, because either may come first.
 	var leader nodes.Node
 	var wg sync.WaitGroup
 	var elected, flowed error
 	wg.Go(bug.Guarded(func() {
-		if leader, elected = d.leader(ctx, old.Name); elected == nil {
+		if leader, elected = d.Leader(ctx, old.Name); elected == nil {
 			k.LeaderMs = time.Since(k.at).Milliseconds()
-			d.then("%s leads after %d ms", leader.Name, k.LeaderMs)
+			d.Then("%s leads after %d ms", leader.Name, k.LeaderMs)
 		}
 	}))
 	wg.Go(bug.Guarded(func() { flowed = d.flows(ctx, g) }))
@@ -179,26 +130,10 @@ func (d *demo) killLeader(ctx context.Context) error {
 	if err := errors.Join(elected, flowed); err != nil {
 		return err
 	}
-	if err := d.startAgain(ctx, old.Name); err != nil {
+	if err := startAgain(ctx); err != nil {
 		return err
 	}
 	return d.recovered(ctx, k, g)
-}
-
-func (d *demo) startAgain(ctx context.Context, name string) error {
-	began := time.Now()
-	if _, err := d.cluster.Start(d.server, name); err != nil {
-		return err
-	}
-	if err := d.slowly(name+" to serve", func() error { return d.cluster.WaitServing(ctx, stepLimit, name) }); err != nil {
-		return err
-	}
-	for _, n := range d.cluster.Nodes() {
-		if n.Name == name {
-			d.then("%s is up again (pid %d) after %d ms", name, n.Pid, time.Since(began).Milliseconds())
-		}
-	}
-	return nil
 }
 
 // killOperator kills the counting process halfway between two checkpoints, so that there is something to roll back.
@@ -216,7 +151,7 @@ func (d *demo) killOperator(ctx context.Context) error {
 		return err
 	}
 	d.result.OperatorKills++
-	d.kill("the process that counts (pid %d)", worker.Pid)
+	d.Kill("the process that counts (pid %d)", worker.Pid)
 	if err := d.flows(ctx, g); err != nil {
 		return err
 	}
@@ -227,14 +162,14 @@ func (d *demo) killOperator(ctx context.Context) error {
 		return err
 	}
 	_, now := d.watch.count()
-	d.then("%d counts were printed a second time after the rollback", now-repeated)
+	d.Then("%d counts were printed a second time after the rollback", now-repeated)
 	return nil
 }
 
 // midway waits until the job has counted half a second's worth of records since the last checkpoint that the demo waited for.
 func (d *demo) midway(ctx context.Context) error {
 	before, _ := d.watch.count()
-	return d.until(ctx, "some records after the checkpoint", func(context.Context) (bool, error) {
+	return d.Until(ctx, "some records after the checkpoint", func(context.Context) (bool, error) {
 		now, _ := d.watch.count()
 		return float64(now-before) >= d.cfg.RecordsPerSecond/2, d.watch.failure()
 	})
@@ -242,7 +177,7 @@ func (d *demo) midway(ctx context.Context) error {
 
 func (d *demo) tellTakeover(ctx context.Context, oldAttempt uint64) error {
 	var now *holdfastv1.SubtaskDescription
-	err := d.until(ctx, "another process to take over", func(ctx context.Context) (bool, error) {
+	err := d.Until(ctx, "another process to take over", func(ctx context.Context) (bool, error) {
 		job, err := d.describe(ctx)
 		now = running(job)
 		return err == nil && now != nil && now.GetAttempt() != oldAttempt, nil
@@ -254,7 +189,7 @@ func (d *demo) tellTakeover(ctx context.Context, oldAttempt uint64) error {
 	if err != nil {
 		return err
 	}
-	d.then("process %d resumes from checkpoint %d", taker.Pid, now.GetRestoredCheckpoint())
+	d.Then("process %d resumes from checkpoint %d", taker.Pid, now.GetRestoredCheckpoint())
 	return nil
 }
 
@@ -265,40 +200,32 @@ func (d *demo) killHost(ctx context.Context) error {
 		return err
 	}
 	subtask := running(before)
-	host, err := d.nodeByName(d.nodeName(ctx, subtask.GetNodeId()))
+	host, err := d.Host(ctx, subtask)
 	if err != nil {
 		return err
 	}
 	k, g := d.begin("host", host.Pid, before)
-	if _, err := d.cluster.Kill(host.Name); err != nil {
+	startAgain, err := d.KillNode(host)
+	if err != nil {
 		return err
 	}
 	d.result.HostKills++
-	d.kill("%s (pid %d), which has the state of the job", host.Name, host.Pid)
+	d.Kill("%s (pid %d), which has the state of the job", host.Name, host.Pid)
 	if err := d.flows(ctx, g); err != nil {
 		return err
 	}
 	if err := d.tellMove(ctx, subtask); err != nil {
 		return err
 	}
-	if err := d.startAgain(ctx, host.Name); err != nil {
+	if err := startAgain(ctx); err != nil {
 		return err
 	}
 	return d.recovered(ctx, k, g)
 }
 
-func (d *demo) nodeByName(name string) (nodes.Node, error) {
-	for _, n := range d.cluster.Nodes() {
-		if n.Name == name {
-			return n, nil
-		}
-	}
-	return nodes.Node{}, fmt.Errorf("the job names the node %q, which is not in this cluster", name)
-}
-
 func (d *demo) tellMove(ctx context.Context, old *holdfastv1.SubtaskDescription) error {
 	var now *holdfastv1.SubtaskDescription
-	err := d.until(ctx, "the operator to be on another node", func(ctx context.Context) (bool, error) {
+	err := d.Until(ctx, "the operator to be on another node", func(ctx context.Context) (bool, error) {
 		job, err := d.describe(ctx)
 		now = running(job)
 		return err == nil && now != nil && now.GetNodeId() != old.GetNodeId(), nil
@@ -310,6 +237,6 @@ func (d *demo) tellMove(ctx context.Context, old *holdfastv1.SubtaskDescription)
 	if now.GetAttempt() != old.GetAttempt() {
 		how = fmt.Sprintf("from checkpoint %d", now.GetRestoredCheckpoint())
 	}
-	d.then("the job continues on %s, %s", d.nodeName(ctx, now.GetNodeId()), how)
+	d.Then("the job continues on %s, %s", d.NodeName(ctx, now.GetNodeId()), how)
 	return nil
 }

@@ -44,16 +44,16 @@ func (d *demo) startOperators(ctx context.Context) error {
 	}
 	d.super = supervise.New(supervise.Config{
 		Path: path, Args: args,
-		Processes: 2, Parallelism: 1, Addresses: d.cluster.Addresses(), Env: withoutTLS(),
+		Processes: 2, Parallelism: 1, Addresses: d.Cluster.Addresses(), Env: withoutTLS(),
 		Logs:    supervise.LogNames{Dir: d.outputDir(), User: d.cfg.User, Job: jobName, Host: d.cfg.Host},
 		Restart: true, MinDelay: 200 * time.Millisecond, MaxDelay: 2 * time.Second, GiveUp: 5, Grace: operatorGrace,
 		// Restart a process even if the user has asked that process to stop.
 		Over:   func(context.Context, procs.Exit, int) bool { return false },
-		Report: func(ctx context.Context, id string) error { return jobs.ReportExit(ctx, d.api, id) },
+		Report: func(ctx context.Context, id string) error { return jobs.ReportExit(ctx, d.API, id) },
 	})
 	d.supervise()
 	var job *holdfastv1.JobDescription
-	err = d.until(ctx, "the job to run with one process standing by", func(ctx context.Context) (bool, error) {
+	err = d.Until(ctx, "the job to run with one process standing by", func(ctx context.Context) (bool, error) {
 		var err error
 		job, err = d.describe(ctx)
 		return err == nil && running(job) != nil && job.GetStandbySlots() > 0, nil
@@ -61,7 +61,7 @@ func (d *demo) startOperators(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.say("the job %s runs on %s; one process works, one stands by", jobName, d.nodeName(ctx, running(job).GetNodeId()))
+	d.Say("the job %s runs on %s; one process works, one stands by", jobName, d.NodeName(ctx, running(job).GetNodeId()))
 	return nil
 }
 
@@ -89,7 +89,7 @@ func withoutTLS() []string { return grpctls.Settings{}.Override() }
 
 // describe asks for the job with a short timeout; the caller retries.
 func (d *demo) describe(ctx context.Context) (*holdfastv1.JobDescription, error) {
-	return jobs.Describe(ctx, d.api, jobName)
+	return jobs.Describe(ctx, d.API, jobName)
 }
 
 // `running` returns the job's only subtask if that subtask is running.
@@ -122,40 +122,13 @@ func (d *demo) worker(s *holdfastv1.SubtaskDescription) (supervise.Process, erro
 	return supervise.Process{}, errors.New("no operator process has printed anything")
 }
 
-// `until` polls until `ready` returns true, the step times out, or the workers have failed.
-func (d *demo) until(ctx context.Context, what string, ready func(context.Context) (bool, error)) error {
-	ctx, cancel := context.WithTimeout(ctx, stepLimit)
-	defer cancel()
-	return d.slowly(what, func() error {
-		for {
-			ok, err := ready(ctx)
-			if ok || err != nil {
-				return err
-			}
-			select {
-			case err := <-d.superDone:
-				d.superDone <- err // for those who ask later
-				return fmt.Errorf("the operators: %w", err)
-			case <-ctx.Done():
-				return fmt.Errorf("timed out after %s waiting for %s", stepLimit, what)
-			case <-time.After(poll):
-			}
-		}
-	})
-}
-
-// `slowly` calls `wait`. If the call takes more than two seconds, `slowly` prints what the demo is waiting for.
-func (d *demo) slowly(what string, wait func() error) error {
-	ticker := time.NewTicker(2 * time.Second)
-	defer ticker.Stop()
-	done, began := make(chan error, 1), time.Now()
-	bug.Go(func() { done <- wait() })
-	for {
-		select {
-		case err := <-done:
-			return err
-		case <-ticker.C:
-			d.then("still waiting for %s (%d s)", what, int(time.Since(began).Seconds()))
-		}
+// `failure` returns an error once the workers have failed.
+func (d *demo) failure() error {
+	select {
+	case err := <-d.superDone:
+		d.superDone <- err // for those who ask later
+		return fmt.Errorf("the operators: %w", err)
+	default:
+		return nil
 	}
 }

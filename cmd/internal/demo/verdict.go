@@ -57,23 +57,23 @@ type Kill struct {
 func (d *demo) drain(ctx context.Context) error {
 	flush, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
-	if err := d.slowly("the last records to be acknowledged", func() error { return d.traffic.pause(flush) }); err != nil {
+	if err := d.Slowly("the last records to be acknowledged", func() error { return d.traffic.pause(flush) }); err != nil {
 		return err
 	}
 	want, total := d.traffic.counts()
-	d.say("no more records are written, after %d", total)
+	d.Say("no more records are written, after %d", total)
 	// If a count never arrives, leave it to the checker to quantify the loss.
-	late := d.until(ctx, "every record to be counted and printed", func(context.Context) (bool, error) {
+	late := d.Until(ctx, "every record to be counted and printed", func(context.Context) (bool, error) {
 		return d.watch.reached(want), d.watch.failure()
 	})
 	if late != nil {
 		return errors.Join(late, d.check(ctx))
 	}
-	done, err := jobs.TakeCheckpoint(ctx, d.api, jobName)
+	done, err := jobs.TakeCheckpoint(ctx, d.API, jobName)
 	if err != nil {
 		return fmt.Errorf("take the last checkpoint: %w", err)
 	}
-	d.say("all of them are counted, printed and in checkpoint %d", done.GetId())
+	d.Say("all of them are counted, printed and in checkpoint %d", done.GetId())
 	job, err := d.describe(ctx)
 	if err != nil {
 		return err
@@ -96,7 +96,7 @@ func (d *demo) check(ctx context.Context) error {
 		r.LongestGapMs = max(r.LongestGapMs, k.GapMs)
 	}
 	for _, p := range report.Problems {
-		d.bad("%s", p)
+		d.Bad("%s", p)
 	}
 	switch {
 	case !report.OK:
@@ -104,9 +104,9 @@ func (d *demo) check(ctx context.Context) error {
 	case report.Records != total:
 		return fmt.Errorf("the topic holds %d records, but %d were produced and acknowledged", report.Records, total)
 	}
-	d.good("%d records of %d words: 0 lost, 0 counted twice", report.Records, report.Words)
-	d.then("a separate process read the topic again to check this")
-	d.good("the replicas on %d nodes are equal", report.Replicas)
+	d.Good("%d records of %d words: 0 lost, 0 counted twice", report.Records, report.Words)
+	d.Then("a separate process read the topic again to check this")
+	d.Good("the replicas on %d nodes are equal", report.Replicas)
 	return nil
 }
 
@@ -114,14 +114,14 @@ func (d *demo) runChecker(ctx context.Context) (*democheck.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, stepLimit)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, d.holdfast, "demo-check",
-		"--address", strings.Join(d.cluster.Addresses(), ","),
+		"--address", strings.Join(d.Cluster.Addresses(), ","),
 		"--bootstrap-servers", d.brokers(), "--topic", topic,
 		"--job", jobName, "--uid", stateUID, "--state", stateName,
 		"--output-dir", d.outputDir(), "--replicas", strconv.Itoa(nodeCount), "-o", "json")
 	cmd.Env = append(os.Environ(), withoutTLS()...)
 	var stdout, stderr bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &stdout, &stderr
-	err := d.slowly("the checker", cmd.Run)
+	err := d.Slowly("the checker", cmd.Run)
 	report := &democheck.Report{}
 	// If the counts are wrong, the checker still prints a report, and exits with code 1.
 	if jsonErr := json.Unmarshal(stdout.Bytes(), report); jsonErr != nil {
@@ -149,7 +149,7 @@ func (d *demo) typed() string {
 
 // `next` suggests what to try after a successful demo.
 func (d *demo) next() {
-	d.text(`
+	d.Text(`
 Next:
 
   %[1]s demo --keep      leave all this running, to try other commands
@@ -160,8 +160,8 @@ Next:
 // `play` keeps the cluster and the traffic running until ctx ends, and suggests what to try.
 func (d *demo) play(ctx context.Context) {
 	d.traffic.start(ctx)
-	dir, address := d.cluster.Dir(), strings.Join(d.cluster.Addresses(), ",")
-	d.text(`
+	dir, address := d.Cluster.Dir(), strings.Join(d.Cluster.Addresses(), ",")
+	d.Text(`
 It continues, with new records, until Ctrl-C. In another terminal:
 
   export HOLDFAST_ADDRESS=%s
@@ -169,8 +169,8 @@ It continues, with new records, until Ctrl-C. In another terminal:
   %[2]s describe %[4]s
   %[2]s state list %[4]s
   %[2]s checkpoint %[4]s
-  %[2]s node kill n1 --dir %[3]s
-  %[2]s node start n1 --dir %[3]s
+  %[2]s node kill leader --dir %[3]s
+  %[2]s node start NODE --dir %[3]s
   tail -f %[5]s/*.out
 
 `, address, d.typed(), dir, jobName, d.outputDir())

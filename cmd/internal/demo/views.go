@@ -13,8 +13,10 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/drill"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 const (
@@ -48,8 +50,8 @@ type viewsDemo struct {
 
 // RunViews maintains a view in a temporary PostgreSQL while it kills nodes, and then compares the view with its query. postgresBin is
 // the directory of the server's programs, or empty for the installed ones. By the time RunViews returns, all of its processes have ended.
-func RunViews(ctx context.Context, timeline *Timeline, postgresBin string) (ViewsResult, error) {
-	d := &demo{Timeline: timeline, storesFiles: true, nodeFlags: []string{"--session-timeout=3s", "--heartbeat-interval=500ms"}}
+func RunViews(ctx context.Context, timeline *drill.Timeline, postgresBin string) (ViewsResult, error) {
+	d := &demo{Rig: newRig(timeline), storesFiles: true, nodeFlags: []string{"--session-timeout=3s", "--heartbeat-interval=500ms"}}
 	v := &viewsDemo{demo: d, db: database{bin: postgresBin}, outcome: ViewsResult{Demo: "ok"}}
 	err := runSteps(ctx, viewsLimit, v.startDatabase, v.startCluster, v.serve, v.createView, v.startShop, v.killJobNode, v.killLeaderNode, v.compare)
 	if v.conn != nil {
@@ -79,7 +81,7 @@ func (v *viewsDemo) startDatabase(ctx context.Context) (err error) {
 	if err := v.db.start(); err != nil {
 		return err
 	}
-	err = v.until(ctx, "PostgreSQL to accept connections", func(ctx context.Context) (bool, error) {
+	err = v.Until(ctx, "PostgreSQL to accept connections", func(ctx context.Context) (bool, error) {
 		if !v.db.process.Alive() {
 			return false, v.db.ended("postgres")
 		}
@@ -90,19 +92,19 @@ func (v *viewsDemo) startDatabase(ctx context.Context) (err error) {
 		return err
 	}
 	version, _, _ := strings.Cut(v.conn.ParameterStatus("server_version"), " ")
-	v.say("a temporary PostgreSQL %s listens on %s", version, v.db.address)
+	v.Say("a temporary PostgreSQL %s listens on %s", version, v.db.address)
 	return os.Setenv(passwordVariable, v.db.password)
 }
 
 // `serve` runs the command that a user would run.
 func (v *viewsDemo) serve(ctx context.Context) error {
-	cmd := exec.CommandContext(ctx, v.holdfast, "sql", "serve", "--address", strings.Join(v.cluster.Addresses(), ","),
+	cmd := exec.CommandContext(ctx, v.holdfast, "sql", "serve", "--address", strings.Join(v.Cluster.Addresses(), ","),
 		"--name", viewsJob, "--database", v.db.url(), "--password", "${env:"+passwordVariable+"}")
 	cmd.Env = append(os.Environ(), withoutTLS()...)
 	if said, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("holdfast sql serve: %w: %s", err, bytes.TrimSpace(said))
 	}
-	v.say("they serve the database, and replace a node after 3 s of silence (default: 15 s)")
+	v.Say("they serve the database, and replace a node after 3 s of silence (default: 15 s)")
 	return nil
 }
 
@@ -111,11 +113,11 @@ func (v *viewsDemo) createView(ctx context.Context) error {
 	if err := v.conn.Exec(ctx, shopTables+"; SELECT holdfast.create_view('revenue', $$"+revenueQuery+"$$)").Close(); err != nil {
 		return fmt.Errorf("create the view: %w", err)
 	}
-	v.say("revenue = %s", revenueQuery)
+	v.Say("revenue = %s", revenueQuery)
 	if err := v.showView(ctx); err != nil {
 		return err
 	}
-	v.say("%s", firstOrder)
+	v.Say("%s", firstOrder)
 	if err := v.conn.Exec(ctx, firstOrder).Close(); err != nil {
 		return fmt.Errorf("insert an order: %w", err)
 	}
@@ -124,28 +126,28 @@ func (v *viewsDemo) createView(ctx context.Context) error {
 
 func (v *viewsDemo) startShop(ctx context.Context) error {
 	v.shop = openShop(ctx, &v.db)
-	v.say("from now on, orders are inserted, updated and deleted, and customers move")
-	return v.until(ctx, "the view to change", func(ctx context.Context) (bool, error) {
+	v.Say("from now on, orders are inserted, updated and deleted, and customers move")
+	return v.Until(ctx, "the view to change", func(ctx context.Context) (bool, error) {
 		rows, err := v.rows(ctx, "TABLE revenue")
 		if err != nil || rows == v.outcome.View {
 			return false, err
 		}
-		v.then("revenue: %s", rows)
+		v.Then("revenue: %s", rows)
 		return true, nil
 	})
 }
 
 func (v *viewsDemo) killJobNode(ctx context.Context) error {
-	var id string
-	err := v.until(ctx, "the job to run", func(ctx context.Context) (bool, error) {
-		job, err := jobs.Describe(ctx, v.api, viewsJob)
-		id = running(job).GetNodeId()
-		return id != "", err
+	var subtask *holdfastv1.SubtaskDescription
+	err := v.Until(ctx, "the job to run", func(ctx context.Context) (bool, error) {
+		job, err := jobs.Describe(ctx, v.API, viewsJob)
+		subtask = running(job)
+		return subtask != nil, err
 	})
 	if err != nil {
 		return err
 	}
-	node, err := v.nodeByName(v.nodeName(ctx, id))
+	node, err := v.Host(ctx, subtask)
 	if err != nil {
 		return err
 	}
@@ -153,7 +155,7 @@ func (v *viewsDemo) killJobNode(ctx context.Context) error {
 }
 
 func (v *viewsDemo) killLeaderNode(ctx context.Context) error {
-	node, err := v.leader(ctx, "")
+	node, err := v.Leader(ctx)
 	if err != nil {
 		return err
 	}
@@ -162,15 +164,16 @@ func (v *viewsDemo) killLeaderNode(ctx context.Context) error {
 
 // `survive` kills a node, shows that the view catches up without that node, and starts the node again.
 func (v *viewsDemo) survive(ctx context.Context, node nodes.Node, role string) error {
-	if _, err := v.cluster.Kill(node.Name); err != nil {
+	startAgain, err := v.KillNode(node)
+	if err != nil {
 		return err
 	}
 	v.outcome.NodeKills++
-	v.kill("%s (pid %d), %s", node.Name, node.Pid, role)
+	v.Kill("%s (pid %d), %s", node.Name, node.Pid, role)
 	if err := v.showView(ctx); err != nil {
 		return err
 	}
-	return v.startAgain(ctx, node.Name)
+	return startAgain(ctx)
 }
 
 func (v *viewsDemo) compare(ctx context.Context) (err error) {
@@ -178,31 +181,31 @@ func (v *viewsDemo) compare(ctx context.Context) (err error) {
 	if r.Transactions, err = v.shop.close(); err != nil {
 		return fmt.Errorf("change the tables: %w", err)
 	}
-	v.say("the writes stop after %d transactions", r.Transactions)
+	v.Say("the writes stop after %d transactions", r.Transactions)
 	if err := v.showView(ctx); err != nil {
 		return err
 	}
 	if r.Query, err = v.rows(ctx, revenueQuery); err != nil {
 		return err
 	}
-	v.then("  query: %s", r.Query)
+	v.Then("  query: %s", r.Query)
 	if r.View != r.Query {
 		return fmt.Errorf("the view has the rows %q, but its query returns %q", r.View, r.Query)
 	}
-	v.good("the view equals PostgreSQL's own answer to its query")
+	v.Good("the view equals PostgreSQL's own answer to its query")
 	return nil
 }
 
 // showView waits until the view has all commits so far, and prints its rows.
 func (v *viewsDemo) showView(ctx context.Context) error {
-	err := v.slowly("the view", func() error { return v.conn.Exec(ctx, "SELECT holdfast.wait('revenue', '1 min')").Close() })
+	err := v.Slowly("the view", func() error { return v.conn.Exec(ctx, "SELECT holdfast.wait('revenue', '1 min')").Close() })
 	if err != nil {
 		return fmt.Errorf("wait for the view: %w", err)
 	}
 	if v.outcome.View, err = v.rows(ctx, "TABLE revenue"); err != nil {
 		return err
 	}
-	v.then("revenue: %s", v.outcome.View)
+	v.Then("revenue: %s", v.outcome.View)
 	return nil
 }
 

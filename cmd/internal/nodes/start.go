@@ -44,12 +44,23 @@ func (c *Cluster) Start(binary string, names ...string) ([]Node, error) {
 	return started, err
 }
 
+// StartAsBefore starts a node in the way that procs.SpecOf has found it running earlier. It does nothing if the node is running.
+func (c *Cluster) StartAsBefore(name string, before procs.Spec) error {
+	return c.locked(func() error {
+		n, err := c.find(name)
+		if err != nil || n.Running() {
+			return err
+		}
+		before.Args = slices.Clone(before.Args)
+		web := n.webArgs()
+		if i := slices.Index(before.Args, web[0]); i >= 0 { // the first start has left these ports to the node
+			copy(before.Args[i:], web)
+		}
+		return c.spawn(n, before)
+	})
+}
+
 func (c *Cluster) launch(binary string, n *Node) error {
-	log, err := os.OpenFile(n.Log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		return err
-	}
-	defer log.Close()
 	args := []string{"--data-dir", n.DataDir(), "--name", n.Name, "--listen", n.ClientAddress, "--peer-listen", n.PeerAddress, "--metrics-listen", anyPort}
 	if n.Joined {
 		args = append(args, "--join")
@@ -60,11 +71,20 @@ func (c *Cluster) launch(binary string, n *Node) error {
 	if err != nil {
 		return err
 	}
-	p, err := procs.Start(procs.Spec{
-		Path: binary, Args: slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.connectorArgs(binary), c.Flags),
-		Env: c.checkpointEnv(), Stdout: log, Stderr: log,
-		DieWithParent: c.Bound,
-	})
+	args = slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.connectorArgs(binary), c.Flags)
+	return c.spawn(n, procs.Spec{Path: binary, Args: args, Env: c.checkpointEnv()})
+}
+
+// spawn starts the process of a node, with its output in the node's log.
+func (c *Cluster) spawn(n *Node, spec procs.Spec) error {
+	log, err := os.OpenFile(n.Log(), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	spec.Stdout, spec.Stderr = log, log
+	spec.DieWithParent = c.Bound
+	p, err := procs.Start(spec)
 	if err != nil {
 		return err
 	}

@@ -1,8 +1,9 @@
-package demo
+package drill
 
 import (
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -19,7 +20,7 @@ type Timeline struct {
 	began time.Time
 }
 
-// Event is a line of `demo -o json`.
+// Event is a line of `demo -o json` and `drill -o json`.
 type Event struct {
 	TimeMs int64  `json:"time_ms"`
 	Event  string `json:"event"`
@@ -34,44 +35,48 @@ func (t *Timeline) print(event, text, styled string) {
 	}
 	since := time.Since(t.began)
 	if t.JSON {
-		_ = render.JSONLine(t.Out, Event{since.Milliseconds(), event, text}) // a closed stdout does not end the demo
+		_ = render.JSONLine(t.Out, Event{since.Milliseconds(), event, text}) // a closed stdout must not leave a fault in place
 		return
 	}
 	fmt.Fprintf(t.Out, "%s  %s\n", t.Style.Dim(fmt.Sprintf("%6.2f s", since.Seconds())), styled)
 }
 
-// `say` prints a step of the demo.
-func (t *Timeline) say(format string, args ...any) {
+// Say prints a step.
+func (t *Timeline) Say(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("step", text, text)
 }
 
-// `kill` prints which process was killed.
-func (t *Timeline) kill(format string, args ...any) {
+// Kill prints which process was killed.
+func (t *Timeline) Kill(format string, args ...any) { t.Signal("SIGKILL", format, args...) }
+
+// Signal prints which process was sent SIGKILL or SIGSTOP. The event is "kill" or "stop".
+func (t *Timeline) Signal(signal, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	t.print("kill", "SIGKILL "+text, t.Style.Red("SIGKILL")+" "+t.Style.Bold(text))
+	t.print(strings.ToLower(strings.TrimPrefix(signal, "SIG")), signal+" "+text, t.Style.Red(signal)+" "+t.Style.Bold(text))
 }
 
-// `then` prints an event that followed a kill.
-func (t *Timeline) then(format string, args ...any) {
+// Then prints an event that followed a signal.
+func (t *Timeline) Then(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("then", text, "        "+text)
 }
 
-// `good` prints a check that passed, and `bad` prints a check that failed.
-func (t *Timeline) good(format string, args ...any) {
+// Good prints a check that passed.
+func (t *Timeline) Good(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	t.print("good", text, t.Style.Green(text))
 }
 
-func (t *Timeline) bad(format string, args ...any) {
+// Bad prints a check that failed.
+func (t *Timeline) Bad(format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	columns, _ := render.Size(t.Out)
 	t.print("bad", text, t.Style.Red(render.Wrap(text, columns, len("  0.00 s  "))))
 }
 
-// `text` prints lines without a timestamp. It prints nothing if the output is JSON.
-func (t *Timeline) text(format string, args ...any) {
+// Text prints lines without a timestamp. It prints nothing if the output is JSON.
+func (t *Timeline) Text(format string, args ...any) {
 	if t.JSON {
 		return
 	}
