@@ -3,7 +3,8 @@
 #
 # Publishes the commit in hand to a directory that the go command takes for a proxy. From there it installs holdfast
 # without building it, and tidies the program of the README in a cache of its own: scripts/modules.txt has the
-# modules that are fetched, at most 40. --update writes that list.
+# modules that are fetched, at most 40. --update writes that list. The program must also find its packages in a
+# workspace with the checkout.
 set -euo pipefail
 export LC_ALL=C
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
@@ -18,6 +19,11 @@ git archive --format=zip --prefix="$module@$version/" -o "$published/$version.zi
 git show HEAD:go.mod >"$published/$version.mod"
 printf '{"Version": "%s"}' "$version" >"$published/$version.info"
 echo "$version" >"$published/list"
+
+mkdir "$dir/workspace"
+cp clients/go/examples/checkpoint/main.go "$dir/workspace"
+(checkout=$PWD && cd "$dir/workspace" && export GOWORK=$PWD/go.work && go mod init program && go work init . "$checkout" && go list -deps .) >/dev/null 2>"$dir/log" ||
+  { tail -20 "$dir/log" >&2; echo "modules.sh: a program does not build in a go.work with the checkout" >&2; exit 1; }
 
 # What is in the usual cache is not fetched again.
 export GOPROXY="file://$dir/proxy,file://$(go env GOMODCACHE)/cache/download,$(go env GOPROXY)"
