@@ -21,6 +21,14 @@ func directoryID(j jobState) string { return cmp.Or(j.SharedDirectoryId, j.JobId
 // directoryURL returns the URL of a job's directory.
 func directoryURL(j jobState) string { return j.Spec.Checkpoint.GetDirectory() + "/" + directoryID(j) }
 
+// DirectoryOf returns the URL of a job's directory, or "" if the job is unknown or has no checkpoint directory.
+func (view *View) DirectoryOf(jobID string) string {
+	if j := view.byID[jobID]; j.GetSpec().GetCheckpoint().GetDirectory() != "" {
+		return directoryURL(j)
+	}
+	return ""
+}
+
 // `sharers` returns all jobs that use the directory of j, including j, oldest first.
 func (view *View) sharers(j jobState) (out []jobState) {
 	if j.SharedDirectoryId == "" {

@@ -24,8 +24,9 @@ func (m *Machine) checkRestore(r *internalv1.Restore) *holdfastv1.Error {
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED,
 			fmt.Sprintf("the snapshot %s %s by job %q (%s), which deletes it when it needs it no more; take a savepoint of that job, and begin from it", Quote(path), how, j.Spec.Name, j.JobId), "job_id", j.JobId)
 	}
+	isCopy := r.Copied && m.Has(feature.RestoredCopies)
 	for _, j := range m.jobs {
-		if j.JobId == r.OwnerJobId && (!Ended(j.Status) || m.directoryGoes(j)) {
+		if j.JobId == r.OwnerJobId && !isCopy && (!Ended(j.Status) || m.directoryGoes(j)) {
 			return owned(j, "is owned")
 		}
 		if j.Restore.GetFrom().GetPath() != path {

@@ -3,6 +3,7 @@ package coordinator
 import (
 	"testing"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -209,4 +210,14 @@ func TestRestore_Refusals(t *testing.T) {
 	l.Refused(submitFrom(CounterSpec("d"), "d", 0, nil), failed)
 	l.Must(Cancel("c"))
 	l.Refused(submitFrom(CounterSpec("d"), "d", 0, nil), failed)
+}
+
+func TestRestore_ACopyHasNoOwner(t *testing.T) {
+	l := NewLog(t)
+	l.Must(Submit(CounterSpec("owner"), "", "owner"))
+	copied := submitFrom(CounterSpec("a"), "a", 0, func(r *internalv1.Restore) { r.OwnerJobId, r.Copied = "owner", true })
+	l.SetVersion(feature.RestoredCopies.Version() - 1)
+	l.Refused(copied, holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED)
+	l.SetVersion(feature.RestoredCopies.Version())
+	l.Must(copied)
 }

@@ -65,6 +65,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 	}
 	if m.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		out.OwnerJobId = m.JobId
+		out.Copied = feature.RestoredCopies.EnabledAt(s.node.ClusterVersion()) && s.isCopy(r.BaseURL(), m.JobId)
 	}
 	if feature.Readings.EnabledAt(s.node.ClusterVersion()) {
 		out.Readings = m.Readings
@@ -93,6 +94,13 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 			what, n, raftstore.MaxRarePayload-link.CommandOverheadBytes, units(m.Sinks)))
 	}
 	return out, was, nil
+}
+
+// isCopy reports whether the checkpoints in the directory `url` are copies, which the job that wrote them will not delete.
+func (s *Services) isCopy(url, owner string) bool {
+	var own string
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { own = view.DirectoryOf(owner) })
+	return own != "" && storage.Distinct(url, own)
 }
 
 // restoreProgress adds the event time and the totals of a snapshot's operator to a restore point.

@@ -1,7 +1,10 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
 	"regexp"
 	"strings"
 
@@ -79,6 +82,29 @@ func parseLocation(raw, forbidden string) (Location, error) {
 		}
 	}
 	return l, nil
+}
+
+// Distinct reports whether two URLs certainly name different directories. It looks through symbolic links and bind mounts, and allows
+// for a name node that has several names.
+func Distinct(a, b string) bool {
+	x, errX := ParseLocation(a)
+	y, errY := ParseLocation(b)
+	switch {
+	case errX != nil || errY != nil || x == y:
+		return false
+	case x.Scheme != y.Scheme:
+		return true
+	case x.Scheme == "hdfs":
+		return x.Path != y.Path
+	case x.Scheme != "file":
+		return true
+	}
+	infoX, errX := os.Stat(x.Path)
+	infoY, errY := os.Stat(y.Path)
+	if errX != nil || errY != nil {
+		return errors.Is(errX, fs.ErrNotExist) != errors.Is(errY, fs.ErrNotExist)
+	}
+	return !os.SameFile(infoX, infoY)
 }
 
 // isScheme checks RFC 3986's syntax: a letter, then letters, digits, +, - and dots.

@@ -1,10 +1,13 @@
 package storage_test
 
 import (
+	"errors"
+	"os"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -56,4 +59,23 @@ func FuzzLocation_Parse(f *testing.F) {
 			t.Fatalf("%q is allowed below %s", raw, root)
 		}
 	})
+}
+
+func TestDistinct_SeesThroughOtherNames(t *testing.T) {
+	dir := t.TempDir()
+	require.NoError(t, errors.Join(os.Mkdir(dir+"/job", 0o700), os.Mkdir(dir+"/copy", 0o700), os.Symlink("job", dir+"/link")))
+	for urls, want := range map[[2]string]bool{
+		{"file://" + dir + "/copy", "file://" + dir + "/job"}:  true,
+		{"file://" + dir + "/copy", "file://" + dir + "/gone"}: true,
+		{"file://" + dir + "/link", "file://" + dir + "/job"}:  false,
+		{"file:" + dir + "/job/", "file://" + dir + "/job"}:    false,
+		{"s3a://one/job", "s3://one/job"}:                      false,
+		{"s3://two/job", "s3://one/job"}:                       true,
+		{"hdfs://name/job", "hdfs://host:8020/job"}:            false,
+		{"hdfs://name/copy", "hdfs://name/job"}:                true,
+	} {
+		if got := storage.Distinct(urls[0], urls[1]); got != want {
+			t.Errorf("%s and %s are distinct: %t, want %t", urls[0], urls[1], got, want)
+		}
+	}
 }
