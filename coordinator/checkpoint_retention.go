@@ -262,6 +262,9 @@ func (m *Machine) forget(j jobState) {
 	if m.byName[j.Spec.Name] == j && m.Has(feature.EndedNames) {
 		n := endedName(j)
 		n.LeftNothing = m.Has(feature.KeptState) && leftNothing(j) && !j.WithoutGroups
+		if m.Has(feature.EvictedStates) {
+			n.StateEvicted, n.SavepointPath = j.StateEvicted, stoppedWith(j)
+		}
 		m.endedNames.keep(n)
 	}
 	m.unindex(j)

@@ -217,4 +217,12 @@ func TestKept_IsBounded(t *testing.T) {
 			t.Errorf("job %d keeps its state: %v, want %v", i, got, want)
 		}
 	}
+	name := l.M.byID["job-1"].Spec.Name
+	if lost := l.M.LostStateOf(name); !lost.Evicted {
+		t.Errorf("the eviction is not recorded: %+v", lost)
+	}
+	l.endOthers("other")
+	if lost := l.M.LostStateOf(name); !lost.Evicted || l.M.byID["job-1"] != nil {
+		t.Errorf("the eviction does not outlast the job's record: %+v", lost)
+	}
 }

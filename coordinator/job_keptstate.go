@@ -76,6 +76,7 @@ func (m *Machine) boundKept(newest jobState) {
 			return
 		}
 		kept, bytes = kept[1:], bytes-keptBytes(j)
+		j.StateEvicted = m.Has(feature.EvictedStates)
 		m.dropState(j)
 	}
 }

@@ -56,10 +56,38 @@ func isNewer(c *internalv1.SubmitJob, last jobState) bool {
 
 // savedIn names the savepoint with which a job was stopped.
 func savedIn(j jobState) string {
-	if j == nil || !stops(completedCheckpoint(j)) || completedCheckpoint(j).SavepointPath == "" {
+	if j == nil || stoppedWith(j) == "" {
 		return ""
 	}
-	return ", with the savepoint " + completedCheckpoint(j).SavepointPath
+	return ", with the savepoint " + stoppedWith(j)
+}
+
+// stoppedWith returns the path of the savepoint with which a job was stopped, or "".
+func stoppedWith(j jobState) string {
+	if !stops(completedCheckpoint(j)) {
+		return ""
+	}
+	return completedCheckpoint(j).SavepointPath
+}
+
+// LostState describes the last job of a name, which has ended and whose state is no longer kept.
+type LostState struct {
+	JobID, SubmissionID string
+	// EndedMs is 0 if the job's record is gone.
+	EndedMs int64
+	// Evicted is set if the state was deleted early, to make room for that of other jobs.
+	Evicted bool
+	// Savepoint is the path of the savepoint with which the job was stopped, or "".
+	Savepoint string
+}
+
+// LostStateOf describes the last job with the given name. It returns the zero value unless that job has ended and its state is gone.
+func (view *View) LostStateOf(name string) LostState {
+	if j := view.lastOf(name); j != nil && !j.StateKept {
+		return LostState{JobID: j.JobId, SubmissionID: j.SubmissionId, EndedMs: j.EndedMs, Evicted: j.StateEvicted, Savepoint: stoppedWith(j)}
+	}
+	n := view.endedNames.byName[name]
+	return LostState{JobID: n.GetJobId(), SubmissionID: n.GetSubmissionId(), Evicted: n.GetStateEvicted(), Savepoint: n.GetSavepointPath()}
 }
 
 // leftNothing reports whether a job ended before it had any state or position.

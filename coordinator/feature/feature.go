@@ -111,6 +111,7 @@ const (
 	Failover Feature = 14 // work leaves a node that is silent, or that cannot use a disk or a service
 
 	RestoredCopies Feature = 14 // a copy of a job's checkpoint can be restored while that job's record exists
+	EvictedStates  Feature = 14 // the cluster remembers that it has deleted a job's state early, and the job's savepoint
 
 	WaitingJoins Feature = 14 // a table join can wait for its table
 )

@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
@@ -83,10 +84,8 @@ func (s *Services) catchUp(ctx context.Context) *holdfastv1.Error {
 }
 
 // fitsLast refuses a submission that would continue `last`, the previous job with the same name, but cannot use that job's state.
+// `last` is nil if there is no such job, or if only its name is remembered.
 func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *holdfastv1.JobDescription) *holdfastv1.Error {
-	if last == nil {
-		return nil
-	}
 	if e := s.catchUp(ctx); e != nil {
 		return e
 	}
@@ -96,10 +95,10 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 		if continues = view.WouldContinue(c); continues != "" {
 			e = view.CheckDrained(continues)
 		} else {
-			e = s.checkExpired(c, view.JobRecord(last.GetSummary().GetJobId()))
+			e = s.checkLostState(c, view.LostStateOf(c.Spec.Name))
 		}
 	})
-	if continues == "" || e != nil {
+	if continues == "" || last == nil || e != nil {
 		return e
 	}
 	e = snapshots.CheckContinues(s.toContinue(last), c.Spec, c.DroppedStates, c.SpecVersion)
@@ -175,19 +174,23 @@ func (s *Services) keptUntil(job string) (ms int64) {
 	return ms
 }
 
-// checkExpired refuses a new run that would silently start over, because the state of the stopped job `last` has expired. `last` may be nil.
-func (s *Services) checkExpired(c *internalv1.SubmitJob, last *internalv1.Job) *holdfastv1.Error {
+// checkLostState refuses a new run that would silently start over, because the state of the last job of its name was evicted, or
+// because that job was stopped and its state has expired. A SQL script makes its own check.
+func (s *Services) checkLostState(c *internalv1.SubmitJob, last coordinator.LostState) *holdfastv1.Error {
 	from := c.Restore.GetFrom()
-	isPlain := c.SubmissionId != "" && c.SubmissionId != last.GetSubmissionId() && !c.Fresh && !c.StandsBy && from.GetPath()+from.GetJob() == ""
-	if !isPlain || last.GetStateKept() || s.cfg.KeepState <= 0 || c.TimeMs-last.GetEndedMs() < s.cfg.KeepState.Milliseconds() {
+	isPlain := c.SubmissionId != "" && c.SubmissionId != last.SubmissionID && !c.Fresh && !c.StandsBy && from.GetPath()+from.GetJob() == ""
+	hasExpired := s.cfg.KeepState > 0 && c.TimeMs-last.EndedMs >= s.cfg.KeepState.Milliseconds()
+	var why string
+	switch {
+	case !isPlain || traits.IsSQL(c.Spec):
+		return nil
+	case last.Savepoint != "" && (last.Evicted || hasExpired):
+		why = "was stopped, and the cluster no longer keeps its state; continue it with `holdfast run --from-savepoint " + last.Savepoint + "`"
+	case last.Evicted:
+		why = "has ended, and its state was deleted to make room for that of other ended jobs; continue from a savepoint with `holdfast run --from-savepoint`"
+	default:
 		return nil
 	}
-	for _, x := range last.GetHistory() {
-		if x.Id == last.LatestCompleted && x.Then > holdfastv1.BarrierThen_BARRIER_THEN_CONTINUE && x.SavepointPath != "" {
-			return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("the job %s was stopped, and the cluster no longer "+
-				"keeps its state; continue it with `holdfast run --from-savepoint %s`, or start over with `holdfast run --fresh`",
-				coordinator.Quote(c.Spec.Name), x.SavepointPath), "job_id", last.JobId)
-		}
-	}
-	return nil
+	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
+		fmt.Sprintf("the job %s %s, or start over with `holdfast run --fresh`", coordinator.Quote(c.Spec.Name), why), "job_id", last.JobID)
 }

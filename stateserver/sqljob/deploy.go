@@ -14,6 +14,7 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
@@ -84,6 +85,9 @@ func (x *submission) checkSuccession(ctx context.Context, next, earlier *stored)
 
 // checkFreshStart makes the checks of a job without state. It reports whether that job inherits views.
 func (x *submission) checkFreshStart(ctx context.Context, next *stored) (inherits bool, err error) {
+	if err := x.checkEvicted(next); err != nil {
+		return false, err
+	}
 	if x.rebuilds() && !x.unasked {
 		if err := mayEnd(ctx, x.current); err != nil {
 			return false, err
@@ -98,6 +102,17 @@ func (x *submission) checkFreshStart(ctx context.Context, next *stored) (inherit
 		}
 	}
 	return inherits, x.checkHistory(ctx, next)
+}
+
+// checkEvicted refuses to start a stopped job over unasked, if its state was deleted early to make room for that of other jobs.
+func (x *submission) checkEvicted(next *stored) error {
+	var last coordinator.LostState
+	x.node.Link().Read(func(view *coordinator.View, _ *keyed.Store) { last = view.LostStateOf(x.response.Name) })
+	if !last.Evicted || last.Savepoint == "" || x.request.GetRebuild() || x.unasked || next.serves() || next.bounded() || next.terminal() != nil {
+		return nil
+	}
+	return fmt.Errorf("the job %s was stopped, and the cluster no longer keeps its state; continue it with --from-savepoint %s, or start over with --rebuild",
+		x.response.Name, last.Savepoint)
 }
 
 func (x *submission) rebuilds() bool {
