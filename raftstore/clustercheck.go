@@ -19,6 +19,9 @@ func (n *Node) checkForeign(ctx context.Context) error {
 	for _, m := range rec.Initial {
 		made = append(made, InitialMember{Name: m.Name, Address: m.Address})
 	}
+	if len(rec.Replaces) > 0 {
+		return nil // the list is that of the lost cluster
+	}
 	if len(n.cfg.InitialCluster) == 0 || canonicalList(made) == canonicalList(n.cfg.InitialCluster) {
 		return nil
 	}

@@ -41,7 +41,7 @@ type initialRecord struct {
 
 // identityRecord is the content of node.json.
 type identityRecord struct {
-	// NodeID is a random id that is generated when the directory is created. It never changes.
+	// NodeID is a random id that is generated when the directory is created. Only a recovery replaces it.
 	NodeID string `json:"node_id"`
 	// ClusterID is empty until the node belongs to a cluster.
 	ClusterID string `json:"cluster_id,omitempty"`
@@ -61,6 +61,12 @@ type identityRecord struct {
 	Agent bool `json:"agent,omitempty"`
 	// Seed is set in a directory that was made from a snapshot.
 	Seed *seedRecord `json:"seed,omitempty"`
+	// Survivor has this node's name and address from the moment a recovery is confirmed until the directory has its new identity.
+	Survivor *initialRecord `json:"survivor,omitempty"`
+	// Replaces lists the ids of the clusters that recoveries on this directory have replaced.
+	Replaces []string `json:"replaces,omitempty"`
+	// ReplacedBy is the name of the survivor that has replaced this node's cluster, once this node has learned of that.
+	ReplacedBy string `json:"replaced_by,omitempty"`
 }
 
 // dataDir is an open, locked data directory.
@@ -165,12 +171,14 @@ func (d *dataDir) newIdentity() (identityRecord, error) {
 	if _, err := os.Stat(d.file(storeFile)); err == nil {
 		return identityRecord{}, damaged(fmt.Errorf("%s exists, but %s is missing", d.file(storeFile), identityFile))
 	}
-	id := make([]byte, 16)
-	if _, err := rand.Read(id); err != nil {
-		return identityRecord{}, fmt.Errorf("raftstore: make node id: %w", err)
-	}
-	rec := identityRecord{NodeID: hex.EncodeToString(id)}
+	rec := identityRecord{NodeID: newNodeID()}
 	return rec, d.saveIdentity(rec)
+}
+
+func newNodeID() string {
+	id := make([]byte, 16)
+	_, _ = rand.Read(id) // it never fails
+	return hex.EncodeToString(id)
 }
 
 func (d *dataDir) saveIdentity(rec identityRecord) error {

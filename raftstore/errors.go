@@ -84,6 +84,10 @@ var (
 	// ErrRemoved: the node was removed from its cluster and cannot come back with
 	// this data directory.
 	ErrRemoved = errors.New("raftstore: node was removed from the cluster")
+	// ErrReplaced: a recovery has replaced the node's cluster, so the node cannot come back with this data directory.
+	ErrReplaced = errors.New("raftstore: the cluster was replaced")
+	// ErrHasMajority: the cluster needs no recovery.
+	ErrHasMajority = errors.New("raftstore: the cluster has a majority")
 	// ErrPeerUnreachable: nothing answers at a peer address, or the program that answers is not a Holdfast node.
 	ErrPeerUnreachable = errors.New("raftstore: no node answers at this peer address")
 	// ErrDirNotEmpty: the directory is not empty, but a snapshot can be restored only into a new directory.

@@ -60,6 +60,8 @@ const (
 	answerWrongCertificate answerCode = 10
 	// answerNeedsTLS is the only answer that a dialer without TLS gets.
 	answerNeedsTLS answerCode = 11
+	// answerReplaced means that the acceptor has replaced the dialer's cluster by a recovery.
+	answerReplaced answerCode = 12
 )
 
 // errVersion means that a frame has a protocol version that this build does not speak.
@@ -151,6 +153,8 @@ func (a answer) err() error {
 		return fmt.Errorf("%w: %s", errVersion, a.Message)
 	case answerRemoved:
 		return fmt.Errorf("%w: %s", ErrRemoved, a.Message)
+	case answerReplaced:
+		return fmt.Errorf("%w: %s", ErrReplaced, a.Message)
 	case answerNotReady:
 		return fmt.Errorf("%w: %s", errNotReady, a.Message)
 	case answerDialerVersion, answerOwnVersion:

@@ -37,6 +37,9 @@ func newIdentity(dir *dataDir, cfg Config) (*identity, error) {
 		name = "node-" + rec.NodeID[:min(8, len(rec.NodeID))]
 	}
 	id := &identity{dir: dir, name: name, list: rec.Seed.mark(canonicalList(cfg.InitialCluster)), joining: cfg.Join, versions: cfg.Versions, rec: rec, names: map[string]string{}}
+	if err := id.checkReplaced(); err != nil {
+		return nil, err
+	}
 	if cfg.Agent {
 		id.list = agentList
 	}
@@ -179,6 +182,9 @@ func (i *identity) judge(g greeting) (answerCode, string) {
 	rec := i.record()
 	if g.Kind != kindRaft && g.Kind != kindRPC && g.Kind != kindHello {
 		return answerBadKind, fmt.Sprintf("connection kind %d is not known", g.Kind)
+	}
+	if slices.Contains(rec.Replaces, g.ClusterID) {
+		return answerReplaced, fmt.Sprintf("%s has recovered cluster %s without the caller, which needs an empty data directory and --join", i.name, g.ClusterID)
 	}
 	if g.To != rec.NodeID && (g.To != "" || g.Kind != kindHello) {
 		return answerWrongTarget, fmt.Sprintf("node %s (%s) answers here, not %s: a node that lost its data directory is a new member", rec.NodeID, i.name, g.To)

@@ -37,6 +37,10 @@ type Node struct {
 	stopOnce    sync.Once
 	stopErr     error
 	stopped     chan struct{}
+	recoverOnce sync.Once
+	recovering  chan struct{}
+	// `restarted` is set if the data directory belonged to a cluster before this start.
+	restarted bool
 }
 
 // retainedSnapshots is the number of log snapshots that are kept on disk.
@@ -48,18 +52,24 @@ const retainedSnapshots = 2
 // # Errors
 //
 // Open may return ErrDataDirLocked, ErrDataDirFormat, ErrDataDirCorrupt, ErrWrongCluster, ErrInitialClusterMismatch, ErrNotMember,
-// ErrBadSnapshot, ErrTimeout or ErrClusterVersion.
+// ErrBadSnapshot, ErrTimeout, ErrClusterVersion or ErrReplaced.
 func Open(ctx context.Context, cfg Config, sm StateMachine) (*Node, error) {
 	cfg = cfg.withDefaults()
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	n := &Node{cfg: cfg, logger: cfg.Logger.With("component", "raftstore"), metrics: newMetrics(), stopped: make(chan struct{})}
+	n := &Node{cfg: cfg, logger: cfg.Logger.With("component", "raftstore"), metrics: newMetrics(), stopped: make(chan struct{}), recovering: make(chan struct{})}
 	n.shell = &shell{sm: sm, metrics: n.metrics, clusterID: func() string { return n.ClusterID() }, logger: n.logger, exit: n.exit,
 		saveVersion: func(v uint32) error { return n.self.noteClusterVersion(v) }}
 	if err := n.open(ctx); err != nil {
 		_ = n.release()
 		return nil, err
+	}
+	if n.restarted {
+		if err := n.askWhetherReplaced(ctx); err != nil {
+			n.Kill()
+			return nil, err
+		}
 	}
 	if err := register(cfg.Metrics, append(n.metrics.all, nodeCollector{n})...); err != nil {
 		return nil, errors.Join(fmt.Errorf("raftstore: register metrics: %w", err), n.Close())
@@ -77,9 +87,13 @@ func (n *Node) open(ctx context.Context) (err error) {
 	if n.dir, err = openDataDir(n.cfg.DataDir); err != nil {
 		return err
 	}
+	if err := n.dir.finishRecovery(n.cfg); err != nil {
+		return err
+	}
 	if n.self, err = newIdentity(n.dir, n.cfg); err != nil {
 		return err
 	}
+	n.restarted = n.ClusterID() != ""
 	if n.store, err = openLogStore(n.dir.file(storeFile), n.cfg, n.exit); err != nil {
 		return err
 	}
@@ -161,13 +175,7 @@ func (n *Node) Close() error {
 // HandOff hands over leadership, as [Node.Close] does, if this node leads and another voter can take over. Call HandOff before
 // stopping other components, so that nothing waits for a leader that is about to go.
 func (n *Node) HandOff(ctx context.Context) {
-	voters := 0
-	for _, m := range n.Members() {
-		if m.Voter {
-			voters++
-		}
-	}
-	if !n.IsLeader() || voters < 2 || n.shell.halted.Load() {
+	if !n.IsLeader() || len(n.voters()) < 2 || n.shell.halted.Load() {
 		return
 	}
 	if err := n.TransferLeadership(ctx, ""); err != nil && !errors.Is(err, ErrNotLeader) {
@@ -224,6 +232,9 @@ func (n *Node) release() error {
 
 // ID returns the random identity of this node, 32 hex digits.
 func (n *Node) ID() string { return n.self.nodeID() }
+
+// Restarted reports whether the data directory belonged to a cluster before this start.
+func (n *Node) Restarted() bool { return n.restarted }
 
 // Name returns the configured name, or one made from the id.
 func (n *Node) Name() string { return n.self.name }

@@ -243,6 +243,11 @@ func (p *peerPort) dialFor(ctx context.Context, clusterID string, kind connKind,
 			// node's own dial is trusted for that, so an unknown peer cannot stop the node by connecting to it.
 			p.unfit(a.Message)
 		}
+		if a.Code == answerReplaced && clusterID != "" && clusterID == p.self.clusterID() {
+			if reason := p.self.retire(a.Name); reason != nil {
+				p.unfit(reason.Error())
+			}
+		}
 		return nil, a, fmt.Errorf("raftstore: handshake with %s: %w", address, err)
 	}
 	return conn, a, nil

@@ -45,6 +45,14 @@ func openPeerTLS(files tlsfiles.Files, name string, log *slog.Logger) (*peerTLS,
 	return &peerTLS{src}, nil
 }
 
+// PeerTLS returns the TLS files of the peer port, or nil if that port has no TLS.
+func (n *Node) PeerTLS() *tlsfiles.Source {
+	if n.port.tls == nil {
+		return nil
+	}
+	return n.port.tls.files
+}
+
 func checkOwn(files tlsfiles.Files, m *tlsfiles.Material, name string) error {
 	if err := files.VerifiedBy(m, x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth); err != nil {
 		return err

@@ -87,13 +87,21 @@ const helloLimit = time.Second
 
 // Responding asks every member at the member's peer port, and returns the ids of the members that answer within one second, this
 // node included.
-func (n *Node) Responding(ctx context.Context) map[string]bool {
+func (n *Node) Responding(ctx context.Context) map[string]bool { return n.responding(ctx, n.Members()) }
+
+// voters returns the members that have a vote.
+func (n *Node) voters() []Member {
+	return slices.DeleteFunc(n.Members(), func(m Member) bool { return !m.Voter })
+}
+
+// `responding` is like [Node.Responding], for the given members.
+func (n *Node) responding(ctx context.Context, members []Member) map[string]bool {
 	ctx, cancel := context.WithTimeout(ctx, helloLimit)
 	defer cancel()
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	up := map[string]bool{n.ID(): true}
-	for _, m := range n.Members() {
+	for _, m := range members {
 		if m.ID == n.ID() {
 			continue
 		}
