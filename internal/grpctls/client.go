@@ -104,6 +104,14 @@ func (s Settings) Open() (*Client, error) {
 	return &Client{files: files, serverName: s.ServerName, bearer: bearer}, nil
 }
 
+// Expiries returns when the client's certificate and CA expire.
+func (c *Client) Expiries() []tlsfiles.Expiry {
+	if c == nil || c.files == nil {
+		return nil
+	}
+	return c.files.Expiries()
+}
+
 // Bearer returns the Bearer that presents the token of the settings.
 func (c *Client) Bearer() *Bearer {
 	if c == nil {

@@ -20,8 +20,12 @@ func (s *Source) parse(raw [][]byte) (*Material, error) {
 		}
 	}
 	if s.files.CA.Name != "" {
-		if m.Roots, err = s.files.CA.pool(raw[2]); err != nil {
+		if m.authorities, err = s.files.CA.authorities(raw[2]); err != nil {
 			return nil, err
+		}
+		m.Roots = x509.NewCertPool()
+		for _, c := range m.authorities {
+			m.Roots.AddCert(c)
 		}
 	}
 	return m, s.check(m)
@@ -70,26 +74,24 @@ func (f File) certificates(raw []byte) ([]*x509.Certificate, error) {
 	return out, nil
 }
 
-func (f File) pool(raw []byte) (*x509.CertPool, error) {
+// `authorities` returns the valid certificates of a CA file.
+func (f File) authorities(raw []byte) (usable []*x509.Certificate, last error) {
 	certs, err := f.certificates(raw)
 	if err != nil {
 		return nil, err
 	}
-	pool := x509.NewCertPool()
-	usable, last := 0, error(nil)
 	for _, c := range certs {
 		// An expired CA certificate may stay in the file, as long as there is a valid one.
 		if err := f.valid(c, time.Now()); err != nil {
 			last = err
 			continue
 		}
-		usable++
-		pool.AddCert(c)
+		usable = append(usable, c)
 	}
-	if usable == 0 {
+	if len(usable) == 0 {
 		return nil, last
 	}
-	return pool, nil
+	return usable, nil
 }
 
 func (f File) valid(c *x509.Certificate, now time.Time) error {

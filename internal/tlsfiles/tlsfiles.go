@@ -62,6 +62,8 @@ type Material struct {
 	Cert *tls.Certificate
 	// Roots is nil if there is no CA file.
 	Roots *x509.CertPool
+	// `authorities` holds the certificates in Roots.
+	authorities []*x509.Certificate
 }
 
 // Source provides the current content of the files. It is safe for concurrent use.

@@ -18,6 +18,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
+// year is long enough for nodes not to announce the expiry of a certificate.
+const year = 365 * 24 * time.Hour
+
 // CA is a certificate authority.
 type CA struct {
 	t    testing.TB
@@ -33,7 +36,7 @@ type Leaf struct {
 	Name string
 	// Hosts are names and IP addresses.
 	Hosts []string
-	// NotBefore and NotAfter default to an hour ago and a day from now.
+	// NotBefore and NotAfter default to an hour ago and a year from now.
 	NotBefore, NotAfter time.Time
 	// Uses defaults to both client and server authentication.
 	Uses []x509.ExtKeyUsage
@@ -42,9 +45,15 @@ type Leaf struct {
 // NewCA creates a certificate authority.
 func NewCA(t testing.TB, name string) *CA {
 	t.Helper()
+	return NewCAUntil(t, name, time.Now().Add(year))
+}
+
+// NewCAUntil creates a certificate authority that expires at the given time.
+func NewCAUntil(t testing.TB, name string, expires time.Time) *CA {
+	t.Helper()
 	key := newKey(t)
 	c := &x509.Certificate{
-		SerialNumber: serial(t), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
+		SerialNumber: serial(t), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: expires,
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, c, c, key.Public(), key)
@@ -67,7 +76,7 @@ func (ca *CA) Issue(l Leaf) (cert, key []byte) {
 		c.NotBefore = time.Now().Add(-time.Hour)
 	}
 	if c.NotAfter.IsZero() {
-		c.NotAfter = time.Now().Add(24 * time.Hour)
+		c.NotAfter = time.Now().Add(year)
 	}
 	if c.ExtKeyUsage == nil {
 		c.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
