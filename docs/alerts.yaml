@@ -22,6 +22,10 @@ groups:
         for: 5m
         annotations:
           summary: One in a hundred writes to the log of {{ $labels.instance }} takes longer than {{ $value }} s.
+      - alert: HoldfastCertificateExpires
+        expr: min by (instance) (holdfast_stateserver_certificate_expiry_timestamp_seconds) - time() < 28 * 86400
+        annotations:
+          summary: A certificate or CA of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}. `holdfast cluster status` names the file.
 
       - alert: HoldfastJobNotRunning
         expr: max by (job_name) (holdfast_coordinator_job_running) == 0

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/driver"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
+	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -49,6 +50,8 @@ type Config struct {
 	Credentials credentials.TransportCredentials
 	// ClientCertificates is set if the client port has CAs for client certificates.
 	ClientCertificates bool
+	// Certificates are the TLS files of the node's ports. Their expiry is announced.
+	Certificates []*tlsfiles.Source
 	// Access configures how callers authenticate other than by client certificate.
 	Access config.Access
 	// Backup is the schedule of backups.
@@ -141,6 +144,8 @@ type Server struct {
 	access   *access.Guard
 	backups  *backup.Schedule
 	history  history.Store
+
+	certificates certificateWatch
 
 	metrics  *metrics
 	progress progress
@@ -238,7 +243,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, viewsCollector{s}, limitsCollector{s}, s.exchange, s.upstream}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, viewsCollector{s}, limitsCollector{s}, s.exchange, s.upstream, &s.certificates}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
@@ -277,6 +282,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.upstream.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })
 	s.node.Go(s.runSQL)
+	s.node.Go(func() { s.watchCertificates(s.ctx) })
 	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })
 	s.node.Go(func() { s.backups.Run(s.ctx) })
 	s.node.Go(func() { s.serve(s.internal, s.node.PeerListener(), "peer") })

@@ -60,6 +60,18 @@ func Require(ctx context.Context, role Role, job string) *holdfastv1.Error {
 	return nil
 }
 
+// RequireAdministrator refuses the RPC unless the caller is an administrator under the rules `r`, which this node has not applied yet.
+func RequireAdministrator(ctx context.Context, r *holdfastv1.Rules) *holdfastv1.Error {
+	c := callerOf(ctx)
+	switch {
+	case c == nil || c.vouched || !c.guard.restricts(r) || rules.Give(c.guard.grantsBy(r, c.identity()), Administer, ""):
+		return nil
+	case c.identity().Anonymous:
+		return c.guard.nobody()
+	}
+	return denied(c.identity(), need{role: Administer})
+}
+
 // User returns the name of the RPC's caller, or "" if nobody has signed in.
 func User(ctx context.Context) string {
 	if c := callerOf(ctx); c != nil && !c.identity().Anonymous {

@@ -86,6 +86,23 @@ func TestNode_KnowsTheRulesWithoutALeader(t *testing.T) {
 	user{conn: r.dial(0, "client")}.must(t, "ClusterService.SaveSnapshot", stale)
 }
 
+// The survivor has restarted without a leader, so it may have the rules only in its log.
+func TestRecoverCluster_FollowsTheRulesInTheLog(t *testing.T) {
+	t.Parallel()
+	r := newRig(t, 3)
+	r.Until("n1 leads", func() error { return r.Transfer(0, 0) })
+	r.allow(grant("alice", access.Administer, "*"))
+	r.allow()
+	r.VerifyReplicas()
+	r.KillAll()
+	r.Start(0)
+	look := &holdfastv1.RecoverClusterRequest{}
+	user{conn: r.dial(0, "alice")}.refused(t, codes.PermissionDenied, "needs the role administer", "ClusterService.RecoverCluster", look)
+	admin := user{conn: r.dial(0, "client")}
+	admin.must(t, "ClusterService.RecoverCluster", look)
+	admin.refused(t, codes.FailedPrecondition, "nothing was recovered", "ClusterService.RecoverCluster", &holdfastv1.RecoverClusterRequest{Confirmation: "yes"})
+}
+
 func TestNode_ThatWaitsToJoinReadsNoSavepoint(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 1)

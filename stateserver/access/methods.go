@@ -93,6 +93,7 @@ var methods = map[string]method{
 	holdfastv1.ClusterService_RemoveNode_FullMethodName:         {role: Administer, audited: true},
 	holdfastv1.ClusterService_TransferLeadership_FullMethodName: {role: Administer, audited: true},
 	holdfastv1.ClusterService_SaveSnapshot_FullMethodName:       {role: Administer, audited: true, alone: withoutLeader},
+	holdfastv1.ClusterService_RecoverCluster_FullMethodName:     {role: Administer, audited: true, alone: withoutLeader},
 
 	holdfastv1.AccessService_WhoAmI_FullMethodName:   {alone: always},
 	holdfastv1.AccessService_GetRules_FullMethodName: {role: Administer},

@@ -87,6 +87,7 @@ func requests(r *rig, id string) map[string]func() []proto.Message {
 		"ClusterService.RemoveNode":         &holdfastv1.RemoveNodeRequest{Node: "nobody"},
 		"ClusterService.TransferLeadership": &holdfastv1.TransferLeadershipRequest{Node: "nobody"},
 		"ClusterService.SaveSnapshot":       &holdfastv1.SaveSnapshotRequest{},
+		"ClusterService.RecoverCluster":     &holdfastv1.RecoverClusterRequest{},
 		"ClusterService.ListBackups":        &holdfastv1.ListBackupsRequest{},
 		"ClusterService.ListQuotas":         &holdfastv1.ListQuotasRequest{},
 		"ClusterService.SetQuota":           &holdfastv1.SetQuotaRequest{},

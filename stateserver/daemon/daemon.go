@@ -27,6 +27,9 @@ import (
 // stopStep is the timeout of each shutdown step that only waits for other nodes to answer.
 const stopStep = 5 * time.Second
 
+// answerTime is how long a node keeps serving after it has agreed to a recovery, so that its answer reaches the caller.
+const answerTime = 200 * time.Millisecond
+
 // Daemon is a running node.
 type Daemon struct {
 	cfg    Config
@@ -39,6 +42,7 @@ type Daemon struct {
 	web      *webPorts
 	// stateLock keeps other nodes out of the directory for working state.
 	stateLock *os.File
+	notices   notices
 }
 
 // daemonFile is the file that tells tools which node is running on a data directory. It is separate from node.json, the identity
@@ -93,7 +97,7 @@ func Start(ctx context.Context, cfg Config) (*Daemon, error) {
 }
 
 func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPorts, metrics *httpPort, registry *prometheus.Registry, storages *storage.Registry) (*Daemon, error) {
-	creds, err := clientCredentials(cfg)
+	creds, clientTLS, err := clientCredentials(cfg)
 	if err != nil {
 		return nil, err
 	}
@@ -114,6 +118,10 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		return nil, cfg.explain(err)
 	}
 	d := &Daemon{cfg: cfg, store: store, client: clients[0].Addr(), metrics: metrics, registry: registry, web: web}
+	d.notices = notices{store: store, storages: storages, defaultDir: cfg.CheckpointDir, log: cfg.Logger}
+	if err := d.notices.atStart(ctx); err != nil {
+		return nil, errors.Join(err, store.Close())
+	}
 	if cfg.Backends == nil {
 		if cfg.Backends, err = DefaultBackends(); err != nil {
 			return nil, errors.Join(err, store.Close())
@@ -135,7 +143,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateDiskBytes: cfg.StateDiskBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
 		NoStandbyCopies: cfg.NoStandbyCopies, CheckpointDir: cfg.CheckpointDir,
-		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "",
+		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "", Certificates: inUse(clientTLS, store.PeerTLS()),
 		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: connectors, Delivery: delivery, Publish: cfg.Publish,
 		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Forms: cfg.SQLForms, Logger: cfg.Logger}),
 		Simple: runner.New(runner.Config{
@@ -233,12 +241,38 @@ func (d *Daemon) writeNodeFile() error {
 	return nil
 }
 
-// Run runs a node until ctx ends, then drains the node.
+// Run runs a node until ctx ends, then drains the node. A node that has agreed to recover its cluster is restarted in this process.
 func Run(ctx context.Context, cfg Config) error {
-	d, err := Start(ctx, cfg)
-	if err != nil {
-		return err
+	for {
+		d, err := Start(ctx, cfg)
+		if err != nil {
+			return err
+		}
+		d.announce()
+		d.wait(ctx)
+		if err := d.Close(); err != nil || ctx.Err() != nil {
+			return err
+		}
 	}
+}
+
+// wait returns when ctx has ended, or when the node must restart for a recovery.
+func (d *Daemon) wait(ctx context.Context) {
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	go d.notices.watch(watching)
+	select {
+	case <-ctx.Done():
+		d.cfg.Logger.Info("draining")
+	case <-d.store.Recovering():
+		d.cfg.Logger.Warn("this node restarts to recover its cluster", "cluster", d.store.ClusterID())
+		time.Sleep(answerTime)
+	}
+}
+
+// announce logs how the node can be reached, and what is unusual about it.
+func (d *Daemon) announce() {
+	cfg := d.cfg
 	d.warnOfAddress()
 	d.warnOfLoopback()
 	membership := d.store.Membership()
@@ -262,9 +296,6 @@ func Run(ctx context.Context, cfg Config) error {
 	case raftstore.IsMember:
 		cfg.Logger.Info("connect with HOLDFAST_ADDRESS=" + d.ClientAddress())
 	}
-	<-ctx.Done()
-	cfg.Logger.Info("draining")
-	return d.Close()
 }
 
 // NewLogger makes the logger of a node.

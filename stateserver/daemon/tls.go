@@ -1,6 +1,8 @@
 package daemon
 
 import (
+	"slices"
+
 	"google.golang.org/grpc/credentials"
 
 	"github.com/holdfast-io/holdfast/internal/config"
@@ -8,17 +10,22 @@ import (
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
-// clientCredentials reads the TLS files of the client port. It returns nil if that port does not use TLS.
-func clientCredentials(cfg Config) (credentials.TransportCredentials, error) {
+// clientCredentials reads the TLS files of the client port. It returns nil twice if that port does not use TLS.
+func clientCredentials(cfg Config) (credentials.TransportCredentials, *tlsfiles.Source, error) {
 	files := clientFiles(cfg.TLS)
 	if files.Cert.Name == "" {
-		return nil, nil
+		return nil, nil, nil
 	}
 	src, err := tlsfiles.Open(files, nil, cfg.Logger.With("component", "clientport"))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return grpctls.NewServer(src, cfg.Logger.With("component", "clientport")), nil
+	return grpctls.NewServer(src, cfg.Logger.With("component", "clientport")), src, nil
+}
+
+// inUse returns the sources that are not nil.
+func inUse(sources ...*tlsfiles.Source) []*tlsfiles.Source {
+	return slices.DeleteFunc(sources, func(s *tlsfiles.Source) bool { return s == nil })
 }
 
 func clientFiles(t config.TLS) tlsfiles.Files {

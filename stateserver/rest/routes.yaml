@@ -48,6 +48,7 @@ http:
     - {selector: holdfast.v1.ClusterService.RemoveNode, post: "/api/v1/cluster/nodes/{node}/remove", body: "*"}
     - {selector: holdfast.v1.ClusterService.TransferLeadership, post: "/api/v1/cluster/leader", body: "*"}
     - {selector: holdfast.v1.ClusterService.SaveSnapshot, get: "/api/v1/cluster/snapshot"}
+    - {selector: holdfast.v1.ClusterService.RecoverCluster, post: "/api/v1/cluster/recover", body: "*"}
     - {selector: holdfast.v1.ClusterService.ListBackups, get: "/api/v1/cluster/backups"}
     - {selector: holdfast.v1.ClusterService.ListQuotas, get: "/api/v1/cluster/quotas"}
     - {selector: holdfast.v1.ClusterService.SetQuota, post: "/api/v1/cluster/quotas", body: "*"}

@@ -165,6 +165,20 @@ tests:
           - exp_labels: {job_name: stock}
             exp_annotations: {summary: The results of job stock have waited for its input for 15 minutes.}
 
+  # The CA of n1 lasts for years, but its certificate has 28 days and an hour left. n2 has renewed its certificate.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_stateserver_certificate_expiry_timestamp_seconds{instance="n1", setting="tls.peer.ca-file"}', values: 300000000x130}
+      - {series: 'holdfast_stateserver_certificate_expiry_timestamp_seconds{instance="n1", setting="tls.peer.cert-file"}', values: 2422800x130}
+      - {series: 'holdfast_stateserver_certificate_expiry_timestamp_seconds{instance="n2", setting="tls.peer.cert-file"}', values: 2422800x90 31536000x39}
+    alert_rule_test:
+      - {alertname: HoldfastCertificateExpires, eval_time: 30m, exp_alerts: []}
+      - alertname: HoldfastCertificateExpires
+        eval_time: 2h
+        exp_alerts:
+          - exp_labels: {instance: n1}
+            exp_annotations: {summary: 'A certificate or CA of n1 expires in 27d 23h 0m 0s. `holdfast cluster status` names the file.'}
+
   # The leader changes while `locked` is delayed. `brief` recovers in time.
   - interval: 1m
     input_series:
