@@ -7,7 +7,6 @@ import (
 	"errors"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/grpc"
@@ -16,10 +15,8 @@ import (
 	"google.golang.org/grpc/health/grpc_health_v1"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // DefaultAddress is the client address of a node that was started without flags.
@@ -239,32 +236,37 @@ func (c *Cluster) refused(last error) error {
 }
 
 // preferReason returns the more informative error. An error with a reason from the cluster is preferred to a dead member's
-// "connection refused".
+// "connection refused", and to the refusal of a node that is not a member.
 func preferReason(a, b error) error {
-	if a != nil && exit.Reason(a) != "" && exit.Reason(b) == "" {
+	if why := exit.Reason(b); a != nil && exit.Reason(a) != "" && (why == "" || why == notAMember) {
 		return a
 	}
 	return b
 }
 
+// notAMember is the reason with which a node refuses calls while it waits to be added, or after its removal.
+const notAMember = "NOT_A_MEMBER"
+
 // explain turns the last error of a call into a message for the user. A timeout alone does not reveal the cause, because calls also
 // time out on a node that has no leader.
 func (c *Cluster) explain(ctx context.Context, last error) error {
-	if exit.Reason(last) != "" {
+	why := exit.Reason(last)
+	if why != "" && why != notAMember {
+		return exit.FromRPC(last)
+	}
+	view := Best(c.Views(ctx))
+	if why == notAMember && !isMember(view) {
 		return exit.FromRPC(last)
 	}
 	where := strings.Join(c.addresses, ", ")
 	if c.Origin != "" {
 		where += " (" + c.Origin + ")"
 	}
-	for _, conn := range c.conns {
-		view, err := View(ctx, conn)
-		if err == nil && view.GetLeaderId() == "" {
-			return exit.Unreached("NO_LEADER", "a node answers at "+where+" and knows no leader")
-		}
-		if err == nil {
-			return exit.Unreached("UNREACHABLE", "nodes answer at "+where+", but the leader did not within "+c.patience.String())
-		}
+	if view != nil && view.GetLeaderId() == "" {
+		return exit.Unreached("NO_LEADER", "a node answers at "+where+" and knows no leader")
+	}
+	if view != nil {
+		return exit.Unreached("UNREACHABLE", "nodes answer at "+where+", but the leader did not within "+c.patience.String())
 	}
 	text := "no node answers at " + where
 	if c.allRefuse() {
@@ -274,28 +276,6 @@ func (c *Cluster) explain(ctx context.Context, last error) error {
 		text += "; " + c.Remedy
 	}
 	return exit.Unreached("UNREACHABLE", text)
-}
-
-// View asks one node for that node's own view of the cluster. The call works without a leader.
-func View(ctx context.Context, conn grpc.ClientConnInterface) (*holdfastv1.ClusterServiceDescribeResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, viewLimit)
-	defer cancel()
-	return holdfastv1.NewClusterServiceClient(conn).Describe(ctx, &holdfastv1.ClusterServiceDescribeRequest{})
-}
-
-// Views asks all addresses concurrently for their nodes' views. The view of a node that did not answer is nil.
-func (c *Cluster) Views(ctx context.Context) []*holdfastv1.ClusterServiceDescribeResponse {
-	views := make([]*holdfastv1.ClusterServiceDescribeResponse, len(c.conns))
-	var wg sync.WaitGroup
-	for i, conn := range c.conns {
-		wg.Go(bug.Guarded(func() {
-			if v, err := View(ctx, conn); err == nil {
-				views[i] = v
-			}
-		}))
-	}
-	wg.Wait()
-	return views
 }
 
 // Serving asks a node's health service, and returns nil if the node serves. A node serves only while it knows a leader.

@@ -37,7 +37,7 @@ func TestFromRPC_SentenceAndCode(t *testing.T) {
 		{codes.NotFound, "JOB_NOT_FOUND", `no job "x"`, NotFound, "JOB_NOT_FOUND: no job \"x\"; `holdfast list` shows the jobs"},
 		{codes.NotFound, "JOB_NOT_FOUND", "no job \"x\"; `holdfast list` shows the jobs", NotFound, "JOB_NOT_FOUND: no job \"x\"; `holdfast list` shows the jobs"},
 		{codes.NotFound, "STATE_NOT_FOUND", "no state \"s\".", NotFound, "STATE_NOT_FOUND: no state \"s\"; `holdfast describe JOB` shows its states"},
-		{codes.Unavailable, "NO_LEADER", "no leader is known", Unavailable, "NO_LEADER: no leader is known; `holdfast cluster status` shows the nodes; a majority must run"},
+		{codes.Unavailable, "NO_LEADER", "no leader is known", Unavailable, "NO_LEADER: no leader is known; `holdfast cluster status` shows the nodes; a majority must run, and if it is lost for good, `holdfast cluster recover` continues on a survivor"},
 		{codes.Unavailable, "PROPOSAL_TIMEOUT", "not answered", Unavailable, "PROPOSAL_TIMEOUT: not answered"},
 		{codes.Unavailable, "", "connection refused", Unavailable, "UNREACHABLE: connection refused; is a node running? --address or HOLDFAST_ADDRESS names the nodes"},
 		{codes.DeadlineExceeded, "", "context deadline exceeded", Unavailable, "UNREACHABLE: context deadline exceeded; is a node running? --address or HOLDFAST_ADDRESS names the nodes"},

@@ -126,7 +126,7 @@ func codeOf(reason string, c codes.Code) Code {
 // hints add advice that the server cannot give, because the server does not know the command line.
 var hints = map[string]string{
 	"JOB_NOT_FOUND":        "`holdfast list` shows the jobs",
-	"NO_LEADER":            "`holdfast cluster status` shows the nodes; a majority must run",
+	"NO_LEADER":            "`holdfast cluster status` shows the nodes; a majority must run, and if it is lost for good, `holdfast cluster recover` continues on a survivor",
 	"UNREACHABLE":          "is a node running? --address or HOLDFAST_ADDRESS names the nodes",
 	"JOB_STATE":            "`holdfast describe JOB` shows the job",
 	jobEnded:               "`holdfast restore JOB` brings it back, while its state is kept",

@@ -47,7 +47,7 @@ func DialOptions() []grpc.DialOption {
 // connectTimeout is how long a node may take to answer.
 const connectTimeout = 5 * time.Second
 
-// Connect returns a connection to the first node that answers.
+// Connect returns a connection to the first member of the cluster that answers.
 func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 	if len(e.Problems) > 0 {
 		return nil, errors.Join(e.Problems...)
@@ -60,8 +60,12 @@ func (e *Environment) Connect(ctx context.Context) (*grpc.ClientConn, error) {
 			continue
 		}
 		asked, cancel := context.WithTimeout(ctx, connectTimeout)
-		_, err = holdfastv1.NewClusterServiceClient(conn).Describe(asked, &holdfastv1.ClusterServiceDescribeRequest{})
+		view, err := holdfastv1.NewClusterServiceClient(conn).Describe(asked, &holdfastv1.ClusterServiceDescribeRequest{})
 		cancel()
+		if m := view.GetMembership(); m == holdfastv1.Membership_MEMBERSHIP_WAITING || m == holdfastv1.Membership_MEMBERSHIP_REMOVED {
+			errs = append(errs, fmt.Errorf("%s: the node is not a member of a cluster", address), conn.Close())
+			continue
+		}
 		if err == nil {
 			return conn, nil
 		}

@@ -26,7 +26,7 @@ func (a *Commands) Cluster() *cobra.Command {
 	cmd := a.ParentCommand("cluster", core.GroupCluster, "Start, stop and inspect a cluster",
 		"  holdfast cluster start\n  holdfast cluster status\n  holdfast cluster stop")
 	cmd.AddCommand(a.clusterStartCommand(), a.clusterStopCommand(), a.Status(), a.clusterVerifyCommand(),
-		a.clusterAddCommand(), a.clusterRemoveCommand(), a.clusterTransferCommand())
+		a.clusterAddCommand(), a.clusterRemoveCommand(), a.clusterTransferCommand(), a.clusterRecoverCommand())
 	return cmd
 }
 

@@ -3,10 +3,12 @@ package cluster
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/grpctls"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -39,6 +41,10 @@ const agentSilence = 15 * time.Second
 func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse) []finding {
 	newest := newestOf(answers)
 	var out []finding
+	if newest == nil && slices.ContainsFunc(answers, func(a *holdfastv1.ClusterServiceDescribeResponse) bool { return a != nil }) {
+		return append(out, finding{levelError, "NO_NODE_ANSWERS", "", "no member answers, but only nodes that wait to be added or were removed",
+			"start the members, or name them with --address; if all their disks are lost: holdfast snapshot restore"})
+	}
 	if newest == nil {
 		remedy := "start the nodes on their data directories"
 		if len(v.Members) > 0 && v.Members[0].dir != "" {
@@ -105,7 +111,7 @@ func quorum(v statusView, newest *holdfastv1.ClusterServiceDescribeResponse) []f
 		// cannot.
 	case there < majority:
 		out = append(out, finding{levelError, "NO_QUORUM", "", fmt.Sprintf("%d of %d voters answer, %d are needed: nothing can be written or read", there, voters, majority),
-			"start the nodes that are down; if the disks of a majority are lost: holdfast snapshot restore"})
+			"start the nodes that are down; if a majority is lost for good: holdfast cluster recover"})
 	case v.Leader == "":
 		out = append(out, finding{levelError, "NO_LEADER", "", "a majority of the voters answers, but there is no leader", "wait for an election; if no leader appears, the nodes cannot reach each other at their peer addresses"})
 	case there == majority && voters > 2:
@@ -123,6 +129,12 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 	switch {
 	case a.GetMembership() == holdfastv1.Membership_MEMBERSHIP_REMOVED, a != nil && !listed && a.GetMembership() != holdfastv1.Membership_MEMBERSHIP_WAITING:
 		return &finding{levelWarning, "REMOVED", m.Name, m.Name + " was removed from the cluster and serves no one", "stop it; to return it needs an empty data directory, --join and holdfast cluster add"}
+	case m.otherCluster != "":
+		return &finding{levelWarning, "OTHER_CLUSTER", m.Name, fmt.Sprintf("the node at the address of %s belongs to cluster %s", m.Name, m.otherCluster),
+			"if " + m.Name + " has lost its disk: holdfast cluster remove " + m.Name + ", start it with --join on an empty data directory, and add it"}
+	case a.GetMembership() == holdfastv1.Membership_MEMBERSHIP_WAITING && hasLostData(m, newest):
+		return &finding{levelWarning, "WAITING", m.Name, m.Name + " has lost its data, and waits to be added as a new member",
+			"once the cluster has a leader: holdfast cluster remove " + m.Name + ", then holdfast cluster add " + a.GetPeerAddress()}
 	case a.GetMembership() == holdfastv1.Membership_MEMBERSHIP_WAITING:
 		return &finding{levelWarning, "WAITING", m.Name, m.Name + " waits to be added", "holdfast cluster add " + a.GetPeerAddress()}
 	case m.State == stateStopped:
@@ -146,6 +158,11 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 	return nil
 }
 
+// hasLostData reports whether the cluster has a member with the name of node m, but with another id.
+func hasLostData(m memberView, newest *holdfastv1.ClusterServiceDescribeResponse) bool {
+	return slices.ContainsFunc(newest.Members, func(o *holdfastv1.Member) bool { return o.Name == m.Name && o.NodeId != m.NodeID })
+}
+
 // versions reports nodes that run different builds.
 func versions(v statusView) []finding {
 	by := map[string][]string{}
@@ -167,6 +184,16 @@ func versions(v statusView) []finding {
 		parts = append(parts, strings.Join(by[version], ", ")+" "+version)
 	}
 	return []finding{{levelNote, "VERSIONS", "", "nodes run different versions: " + strings.Join(parts, "; "), "finish the upgrade (docs/upgrades.md)"}}
+}
+
+// ownCertificates announces the expiry of the TLS files with which this command connects.
+func ownCertificates(client *grpctls.Client, now time.Time) (out []finding) {
+	for _, e := range client.Expiries() {
+		if e.Near(now) {
+			out = append(out, finding{levelNote, "CLIENT_CERTIFICATE", "", e.Describe(now), "this command needs it; renew it (docs/operations.md#renew-certificates)"})
+		}
+	}
+	return out
 }
 
 // printFindings writes one line for each finding, or a line saying that all is well.

@@ -61,6 +61,14 @@ func TestDiagnose_EveryFinding(t *testing.T) {
 			a[0].Members, a[1].Members = a[0].Members[:2], a[1].Members[:2]
 			a[2].Membership = holdfastv1.Membership_MEMBERSHIP_REMOVED
 		}, []string{"REMOVED"}, exit.Failure, nil},
+		"has lost its data": {func(a []*holdfastv1.ClusterServiceDescribeResponse) {
+			a[0] = &holdfastv1.ClusterServiceDescribeResponse{NodeId: "new", Membership: holdfastv1.Membership_MEMBERSHIP_WAITING}
+		}, []string{"NO_SPARE", "WAITING"}, exit.Failure, nil},
+		"has formed another cluster": {func(a []*holdfastv1.ClusterServiceDescribeResponse) { a[2] = nil }, []string{"NO_SPARE", "OTHER_CLUSTER"}, exit.Failure, func(m *memberView) {
+			if m.Name == "n3" {
+				m.otherCluster = "own"
+			}
+		}},
 		"waits": {func(a []*holdfastv1.ClusterServiceDescribeResponse) {
 			a[0].Members, a[1].Members, a[2].Members = a[0].Members[:2], a[1].Members[:2], nil
 			a[2].Membership = holdfastv1.Membership_MEMBERSHIP_WAITING

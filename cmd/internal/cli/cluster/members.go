@@ -237,11 +237,7 @@ func (a *Commands) completeMembers(_ *cobra.Command, args []string, word string)
 		return nil, core.NoFiles
 	}
 	return a.AskCluster(func(ctx context.Context, c *connect.Cluster) (out []string, err error) {
-		var answer *holdfastv1.ClusterServiceDescribeResponse
-		err = c.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
-			answer, err = connect.View(ctx, conn)
-			return err
-		})
+		answer, _, err := c.BestView(ctx)
 		for _, m := range answer.GetMembers() {
 			if strings.HasPrefix(m.GetName(), word) {
 				out = append(out, cobra.CompletionWithDesc(m.GetName(), m.GetClientAddress()))

@@ -124,6 +124,8 @@ type memberView struct {
 	elsewhere bool
 	// cutOff is the reason why this node could not forward a request to the leader.
 	cutOff string
+	// otherCluster is the id of the cluster of the node that answers at ClientAddress, if that is not this cluster.
+	otherCluster string
 }
 
 type statusView struct {
@@ -143,6 +145,7 @@ const (
 	stateNoLeader    = "no leader"
 	stateStopped     = "stopped"
 	stateUnreachable = "unreachable"
+	stateForeign     = "other cluster"
 	stateAgent       = "agent"
 	stateSilent      = "silent agent"
 )
@@ -162,21 +165,9 @@ func localStatus(ctx context.Context, c *nodes.Cluster, client *grpctls.Client) 
 // statusByAddress gets the member list from the configured addresses, and then asks each member for its own view. statusByAddress
 // works even without a leader.
 func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (core.Screen, error) {
-	var answer *holdfastv1.ClusterServiceDescribeResponse
-	err := c.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) (err error) {
-		answer, err = connect.View(ctx, conn)
-		return err
-	})
+	answer, views, err := c.BestView(ctx)
 	if err != nil {
 		return core.Screen{}, err
-	}
-	// A node that has just started may not have applied the membership entries yet.
-	views := c.Views(ctx)
-	for _, v := range views {
-		if v.GetClusterId() == answer.GetClusterId() && v.GetAppliedIndex() > answer.GetAppliedIndex() &&
-			v.GetMembership() != holdfastv1.Membership_MEMBERSHIP_REMOVED {
-			answer = v
-		}
 	}
 	var members []memberView
 	for _, m := range answer.GetMembers() {
@@ -190,7 +181,7 @@ func (a *Commands) statusByAddress(ctx context.Context, c *connect.Cluster) (cor
 	}
 	if len(members) == 0 {
 		// A node that has not been added to a cluster yet knows only itself.
-		members = []memberView{{Name: "-", NodeID: answer.GetNodeId(), ClientAddress: c.Addresses()[0], State: stateUnreachable}}
+		members = []memberView{{Name: "-", NodeID: answer.GetNodeId(), ClientAddress: c.Addresses()[max(slices.Index(views, answer), 0)], State: stateUnreachable}}
 	}
 	for i := range members {
 		m := &members[i]
@@ -219,12 +210,16 @@ func lookAt(ctx context.Context, members []memberView, client *grpctls.Client) s
 		wg.Go(bug.Guarded(func() { answers[i] = describeNode(ctx, &members[i], client) }))
 	}
 	wg.Wait()
+	v.ClusterID = connect.Best(answers).GetClusterId()
 	var best uint64
 	for i, answer := range answers {
 		if answer == nil {
 			continue
 		}
-		v.ClusterID = answer.GetClusterId()
+		if id := answer.GetClusterId(); id != "" && id != v.ClusterID {
+			members[i].State, members[i].otherCluster, answers[i] = stateForeign, id, nil
+			continue
+		}
 		members[i].fill(answer)
 		v.ClusterVersion = max(v.ClusterVersion, answer.GetClusterVersion())
 		// If views differ, the one with the newest term is right.
@@ -233,6 +228,7 @@ func lookAt(ctx context.Context, members []memberView, client *grpctls.Client) s
 		}
 	}
 	v.Findings = append([]finding{}, diagnose(v, answers)...)
+	v.Findings = append(v.Findings, ownCertificates(client, time.Now())...)
 	v.Members = append(v.Members, agents(newestOf(answers))...)
 	return v
 }
