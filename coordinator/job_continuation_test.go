@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -194,6 +195,7 @@ func TestContinue_Refusals(t *testing.T) {
 // continues it.
 func TestKept_IsBounded(t *testing.T) {
 	l := NewLog(t)
+	l.SetVersion(feature.EvictedStates.Version())
 	end := func(i int, finishes bool) {
 		id := fmt.Sprint("job-", i)
 		l.Must(Submit(CounterSpec(id), "", id))

@@ -347,13 +347,13 @@ func (s *site) open(page, title string) *runbook {
 	return b
 }
 
-var numbered = regexp.MustCompile(`^\d+\. `)
+var numberedStep = regexp.MustCompile(`^\d+\. `)
 
 // addInline adds the commands in a line of prose. Outside a numbered step, a command may be merely mentioned.
 func (b *runbook) addInline(line string) {
 	for _, m := range inlineCommand.FindAllStringSubmatch(line, -1) {
 		b.commands = append(b.commands, m[1])
-		if !numbered.MatchString(line) {
+		if !numberedStep.MatchString(line) {
 			b.taken[m[1]] = true
 		}
 	}

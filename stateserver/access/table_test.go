@@ -204,7 +204,8 @@ func (c column) passes(t *testing.T, users []user, method string, request func()
 	for _, u := range users {
 		_, err := u.call(t, method, request()...)
 		switch code := status.Code(err); {
-		case slices.Contains([]codes.Code{codes.OK, codes.InvalidArgument, codes.NotFound, codes.Aborted}, code) && harness.FailureOf(err).Reason != "JOB_NOT_FOUND":
+		case slices.Contains([]codes.Code{codes.OK, codes.InvalidArgument, codes.NotFound, codes.Aborted}, code) && harness.FailureOf(err).Reason != "JOB_NOT_FOUND",
+			harness.FailureOf(err).Reason == "QUORUM_AT_RISK":
 			passed++
 		case code != c.refusal || code == codes.PermissionDenied && !strings.Contains(err.Error(), "needs the role "):
 			t.Errorf("%s, %s: %v", method, c.title, err)

@@ -184,6 +184,7 @@ func TestPort_BadInput(t *testing.T) {
 		{"POST /savepoint-disposal", strings.Repeat("[", 900_000), 400, "nested more than 32 levels", nil},
 		{"POST /api/v1/snapshots", "", 400, "must name its directory", nil},
 		{"POST /api/v1/cluster/leader", "", 409, "the only voter", nil},
+		{"POST /api/v1/cluster/recover", "", 409, "nothing was recovered", nil},
 		{"GET /api/v1/jobs/j/cancel", "", 405, "lists the routes", nil},
 		{"GET /api", "", 404, "lists the routes", nil},
 		{"GET /api/v1/jobs", "", 401, "Bearer TOKEN", []string{"Authorization", "Basic YTpi"}},

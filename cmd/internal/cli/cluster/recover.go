@@ -33,7 +33,7 @@ const (
 func (a *Commands) clusterRecoverCommand() *cobra.Command {
 	var yes bool
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Continue on one surviving node after a majority is lost for good", Args: core.Exactly(),
+		Use: "recover", Short: "Continue on a survivor after a majority is lost", Args: core.Exactly(),
 		Long: `Use this only if a majority of the nodes cannot come back with their disks. The command
 refuses while a majority works. At least one surviving node must be running.
 
