@@ -101,7 +101,7 @@ func wrap(tb testing.TB, body proto.Message) *internalv1.Command {
 	c := &internalv1.Command{}
 	fields := c.ProtoReflect().Descriptor().Fields()
 	for i := range fields.Len() {
-		if fd := fields.Get(i); fd.Message().FullName() == body.ProtoReflect().Descriptor().FullName() {
+		if fd := fields.Get(i); fd.Message() != nil && fd.Message().FullName() == body.ProtoReflect().Descriptor().FullName() {
 			c.ProtoReflect().Set(fd, protoreflect.ValueOfMessage(body.ProtoReflect()))
 			return c
 		}
