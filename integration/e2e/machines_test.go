@@ -313,6 +313,8 @@ type runbook struct {
 	name     string
 	commands []string
 	taken    map[string]bool
+	// `mentioned` holds the commands in other prose. A test need not run them.
+	mentioned []string
 	// blocks holds the other code blocks by their language.
 	blocks map[string]string
 }
@@ -352,9 +354,10 @@ var numberedStep = regexp.MustCompile(`^\d+\. `)
 // addInline adds the commands in a line of prose. Outside a numbered step, a command may be merely mentioned.
 func (b *runbook) addInline(line string) {
 	for _, m := range inlineCommand.FindAllStringSubmatch(line, -1) {
-		b.commands = append(b.commands, m[1])
-		if !numberedStep.MatchString(line) {
-			b.taken[m[1]] = true
+		if numberedStep.MatchString(line) {
+			b.commands = append(b.commands, m[1])
+		} else {
+			b.mentioned = append(b.mentioned, m[1])
 		}
 	}
 }
@@ -370,7 +373,7 @@ func (b *runbook) checkTaken() {
 // take returns the first command with the given beginning.
 func (b *runbook) take(beginning string) string {
 	b.site.t.Helper()
-	for _, command := range b.commands {
+	for _, command := range slices.Concat(b.commands, b.mentioned) {
 		if strings.HasPrefix(command, beginning) {
 			b.taken[command] = true
 			return command

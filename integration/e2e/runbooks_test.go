@@ -256,6 +256,7 @@ func TestRunbook_Restore(t *testing.T) {
 		s.must("", "holdfast snapshot save cluster.snap")
 		s.flows()
 		s.kill(firstNodes...)
+		s.send() // its output waits behind the repeated output, and must not be lost with it
 		s.restore()
 		book := s.open("reference/storage.md", "After the restore of a cluster")
 		book.take("holdfast cancel")
