@@ -109,7 +109,7 @@ func TestRecovery_KeepsTheWholeLog(t *testing.T) {
 		"with the new identity and the old log": func(t *testing.T, cfg Config) {
 			dir, err := openDataDir(cfg.DataDir)
 			require.NoError(t, err)
-			defer dir.close()
+			defer func() { _ = dir.close() }()
 			rec, err := dir.loadIdentity()
 			require.NoError(t, err)
 			_, err = dir.becomeNewCluster(rec, cfg.withDefaults())
