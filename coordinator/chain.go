@@ -28,7 +28,7 @@ func ChainHeads(operators []*holdfastv1.Operator) map[string]string {
 
 func chainOf(o *holdfastv1.Operator, heads map[string]string, parallelism map[string]uint32) string {
 	head := o.Uid
-	if o.Elsewhere != nil || o.StartsChain || o.NewChain {
+	if o.Elsewhere != nil || o.StartsChain || o.NewChain || o.Definition.GetWaitsForTable() {
 		return head
 	}
 	for i, in := range o.Inputs {
@@ -155,6 +155,8 @@ type EdgeView struct {
 	// if the senders wait for a table at startup.
 	TableOf holdfastv1.OperatorKind
 	Loads   bool
+	// Waits is set for the inputs of a join that waits for its table. Awaited is set if the receiver's output reaches such a table.
+	Waits, Awaited bool
 	// Subtasks lists the subtasks at the other end, by index: the senders of an input, or the targets of an output.
 	Subtasks []EdgeSubtask
 }

@@ -67,6 +67,8 @@ type RestoredTime struct {
 	HasOwnTimers bool
 	// OutputLags is set if rows may reach a sink any time after their watermark, as they do in and after a SQL query.
 	OutputLags bool
+	// Awaited is set if the chain's records reach the table of a join that waits for its table.
+	Awaited bool
 }
 
 // RestoredTimeOf returns the restored time of a subtask's current attempt.
@@ -89,6 +91,7 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 		out.Overwriting = overwritingWindows(flow, v.Chain)
 	}
 	out.OutputLags = followsSQL(j.Spec, v.Chain)
+	out.Awaited = AwaitedOperators(j.Spec)[v.OperatorUid] != nil
 	out.describeJoins(j, v.Chain, view.Has(feature.KeptJoins))
 	newest := map[splitKey]int64{}
 	for _, p := range restoredPositions(j, v, st) {
@@ -498,11 +501,12 @@ func feedsNewestRows(s *holdfastv1.JobSpec, uid string) bool {
 
 // markTables marks the inputs of a vertex that carry a table or whose senders wait for a table.
 func markTables(s *holdfastv1.JobSpec, inputs []EdgeView) {
-	reads := tableReaders(s)
+	reads, awaited := tableReaders(s), AwaitedOperators(s)
 	for i := 0; reads != nil && i < len(inputs); i++ {
 		e := &inputs[i]
-		e.Loads = reads[e.FromUID]
+		e.Loads, e.Awaited = reads[e.FromUID], awaited[e.OperatorUID] != nil
 		for _, o := range s.Operators {
+			e.Waits = e.Waits || o.Uid == e.OperatorUID && o.Definition.GetWaitsForTable()
 			if o.Uid == e.OperatorUID && int(e.Input) < len(o.Inputs) && o.Inputs[e.Input].Table {
 				e.TableOf = o.Definition.GetKind()
 			}

@@ -60,7 +60,7 @@ func combine(a, b *holdfastv1.OperatorTotals, count func(a, b uint64) uint64) *h
 		OperatorUid: a.OperatorUid, RecordsIn: count(a.RecordsIn, b.RecordsIn), RecordsOut: count(a.RecordsOut, b.RecordsOut),
 		Late: count(a.Late, b.Late), LateEmitted: count(a.LateEmitted, b.LateEmitted), Skipped: count(a.Skipped, b.Skipped),
 		DeadLettered: count(a.DeadLettered, b.DeadLettered), Revised: count(a.Revised, b.Revised), Withdrawn: count(a.Withdrawn, b.Withdrawn),
-		StateAdded: count(a.StateAdded, b.StateAdded), StateRemoved: count(a.StateRemoved, b.StateRemoved),
+		StateAdded: count(a.StateAdded, b.StateAdded), StateRemoved: count(a.StateRemoved, b.StateRemoved), Unmatched: count(a.Unmatched, b.Unmatched),
 	}
 	for _, n := range slices.Concat(a.Notices, b.Notices) {
 		if !slices.ContainsFunc(t.Notices, func(kept *holdfastv1.Notice) bool { return kept.Kind == n.GetKind() }) && len(t.Notices) < maxNotices {
@@ -168,10 +168,16 @@ func (m *Machine) countedBy(st subtaskState, attempt []*holdfastv1.OperatorTotal
 	if !m.Has(feature.OperatorTotals) {
 		return nil
 	}
-	if m.Has(feature.SQLJobs) {
-		return withHolds(addTotals(st.Totals, attempt), attempt)
+	totals := addTotals(st.Totals, attempt)
+	if !m.Has(feature.WaitingJoins) {
+		for _, t := range totals {
+			t.Unmatched = 0
+		}
 	}
-	return addTotals(st.Totals, attempt)
+	if m.Has(feature.SQLJobs) {
+		return withHolds(totals, attempt)
+	}
+	return totals
 }
 
 // ChainOf returns the uids of the operators that a subtask runs. The caller must not change the slice.

@@ -13,6 +13,8 @@ import (
 // `since` maps the full proto name of a specification field or enum value to the feature that introduced it. Everything else has
 // existed since cluster version 1.
 var since = map[protoreflect.FullName]feature.Feature{
+	"holdfast.v1.OperatorDefinition.waits_for_table": feature.WaitingJoins,
+
 	"holdfast.v1.OperatorInput.key_type":            feature.DeclaredKeyTypes,
 	"holdfast.v1.StateDescriptor.migrates":          feature.StateMigration,
 	"holdfast.v1.OperatorStateDescriptor.migrates":  feature.StateMigration,

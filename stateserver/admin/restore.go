@@ -117,6 +117,9 @@ func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eve
 		return
 	}
 	if o.Totals != nil {
+		if !feature.WaitingJoins.EnabledAt(cluster) {
+			o.Totals.Unmatched = 0
+		}
 		to.Totals = append(to.Totals, coordinator.BoundTotals([]*holdfastv1.OperatorTotals{o.Totals}, []string{uid})...)
 	}
 	if o.ClosedThroughMs == nil {

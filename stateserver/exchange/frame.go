@@ -70,7 +70,7 @@ func (f *frame) wire(w way) *internalv1.ExchangeFrame {
 		newest, joinData := f.mark.LastTimesMs()
 		m.Content = &internalv1.ExchangeFrame_Watermark{Watermark: &internalv1.ExchangeWatermark{
 			TimeMs: f.mark.Time, DataTimeMs: f.mark.DataTimeMs(), Idle: f.mark.Idle, Settled: f.mark.Settled, Vacant: f.mark.Vacant, Loading: f.mark.Loading,
-			NewestMs: newest, JoinDataTimeMs: joinData, Drained: f.mark.Drained,
+			NewestMs: newest, JoinDataTimeMs: joinData, Drained: f.mark.Drained, UncoveredCheckpointId: f.mark.Uncovered,
 		}}
 	}
 	return m
@@ -96,7 +96,7 @@ func frameOf(m *internalv1.ExchangeFrame) *frame {
 		w := c.Watermark
 		f.kind, f.mark = mark, watermark.Mark{Time: w.GetTimeMs(), Idle: w.GetIdle(), Settled: w.GetSettled(), Vacant: w.GetVacant(), Loading: w.GetLoading()}
 		if w != nil {
-			f.mark.Drained = w.Drained
+			f.mark.Drained, f.mark.Uncovered = w.Drained, w.UncoveredCheckpointId
 			f.mark = f.mark.WithDataTimeMs(w.DataTimeMs).WithLastTimesMs(w.NewestMs, w.JoinDataTimeMs)
 		}
 	default:

@@ -32,6 +32,7 @@ func (q *queue) give() *holdfastv1.Input {
 	q.handBytes += cost
 	m := &holdfastv1.Input{FencingToken: q.epoch, InputSeq: q.sent, EdgeId: edge, Batch: merge(batches)}
 	q.hand.push(given{seq: q.sent, since: time.Now(), cost: cost, edge: edge, batch: m.Batch})
+	q.time.gave(q.sent, q.edges[edge])
 	if q.edges[edge].Partitioning == holdfastv1.Partitioning_PARTITIONING_HASH {
 		q.keys.look(m.Batch)
 	}

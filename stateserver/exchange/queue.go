@@ -141,6 +141,8 @@ type given struct {
 	mark  uint64
 	time  watermark.Mark
 	after uint64
+	// `releases` is set for a watermark that lets a join emit the values that have waited for its table.
+	releases bool
 }
 
 func newQueue(p *Port, a *Assignment) *queue {

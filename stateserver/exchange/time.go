@@ -20,10 +20,12 @@ type queueTime struct {
 	marks, passed uint64
 	// The field `done` is the newest watermark that the client has passed on and before which all records are processed.
 	done watermark.Mark
-	// endsLoading is the number of the watermark that told the client that the client's tables are fully loaded, or 0.
-	endsLoading uint64
 	// openTables has the senders of an as-of join's table that have not ended. It is nil for other operators.
 	openTables map[uint64]bool
+	// `awaited` is empty unless the chain's output reaches the table of a join that waits. `wait` is nil unless the chain begins with
+	// such a join.
+	awaited coverage
+	wait    *tableWait
 }
 
 // newQueueTime returns a queueTime for the senders of an assignment, in the order of their inlets.
@@ -53,6 +55,12 @@ func newQueueTime(a *Assignment, inlets []*inlet) *queueTime {
 		}
 	}
 	t := &queueTime{least: least, told: watermark.Mark{Time: watermark.None, Loading: least.Mark().Loading}, done: watermark.Start}
+	t.awaited = coverageOf(a.Inputs, func(e coordinator.EdgeView) bool { return e.Awaited })
+	_, t.told.Uncovered = t.awaited.slowest()
+	t.wait = newTableWait(a.Inputs)
+	if t.wait != nil {
+		t.wait.held.Uncovered, t.told.TableUncovered = t.told.Uncovered, t.wait.uncovered
+	}
 	if len(tables) > 0 {
 		t.openTables = tables
 	}
@@ -79,6 +87,18 @@ func (t *queueTime) come(in *inlet, m watermark.Mark) {
 		t.least.Delivered(in.index, time.Now())
 	}
 	t.least.Set(in.index, m)
+	t.awaited.set(in.sender, m)
+	if t.wait != nil {
+		t.wait.table.set(in.sender, m)
+		t.wait.release()
+	}
+}
+
+// `gave` records an input for the client.
+func (t *queueTime) gave(seq uint64, e *coordinator.EdgeView) {
+	if t != nil && t.wait != nil && roleOf(*e) == watermark.Stream {
+		t.wait.gave(seq, t.ofSenders())
+	}
 }
 
 // `ended` records that a sender has sent its last record.
@@ -91,7 +111,18 @@ func (t *queueTime) ended(in *inlet) {
 
 // `current` returns the mark that applies to the next record.
 func (t *queueTime) current() watermark.Mark {
+	if t.wait != nil {
+		return t.wait.limit(t.ofSenders())
+	}
+	return t.ofSenders()
+}
+
+// ofSenders returns the mark that all senders have reached.
+func (t *queueTime) ofSenders() watermark.Mark {
 	m := t.least.Mark()
+	if len(t.awaited) > 0 && m.Time != watermark.End {
+		_, m.Uncovered = t.awaited.slowest()
+	}
 	m.TablesEnded = t.openTables != nil && len(t.openTables) == 0 && !m.Loading && m.Time != watermark.End
 	return m
 }
@@ -106,15 +137,19 @@ func (t *queueTime) due(follows bool) bool {
 // caller holds mu.
 func (q *queue) tell() watermark.Mark {
 	t := q.time
-	wasLoading := t.told.Loading
-	t.told = t.current()
+	was, now := t.told, t.current()
+	t.told = now
 	t.marks++
-	if wasLoading && !t.told.Loading {
-		// The watermark does not advance until the values that waited for the table are joined (rule T7).
-		t.told, t.endsLoading = t.done, t.marks
-		t.told.Loading = false
+	// The watermark does not advance until the values that waited for the table are joined (rules T7 and T12).
+	releases := !now.Loading && (was.Loading || was.TableUncovered != now.TableUncovered)
+	if releases {
+		t.told = was
+		if was.Loading {
+			t.told = t.done
+		}
+		t.told.Loading, t.told.Uncovered, t.told.TableUncovered = false, min(was.Uncovered, 1), now.TableUncovered
 	}
-	q.hand.push(given{mark: t.marks, time: t.told, after: q.sent})
+	q.hand.push(given{mark: t.marks, time: t.told, after: q.sent, releases: releases})
 	return t.told
 }
 
@@ -146,7 +181,21 @@ func (p *Port) TimeFrom(from watermark.Mark) {
 		defer p.in.mu.Unlock()
 		p.in.time.least.Raise(from)
 		p.in.time.done = from
+		if w := p.in.time.wait; w != nil {
+			from.Uncovered = w.held.Uncovered
+			w.held = from
+		}
 	}
+}
+
+// CutTime is like TimeAt, for the cut that the client has just made.
+func (p *Port) CutTime(checkpoint, inputSeq uint64) watermark.Mark {
+	if q := p.in; q != nil && q.time != nil && q.time.wait != nil {
+		q.mu.Lock()
+		q.time.wait.cut(checkpoint, inputSeq, q.time.ofSenders())
+		q.mu.Unlock()
+	}
+	return p.TimeAt(inputSeq)
 }
 
 // WatermarkPassed notifies the port that the client has fired the timers that a watermark made due, and has emitted the timers'
@@ -173,10 +222,10 @@ func (p *Port) TimeAt(inputSeq uint64) watermark.Mark {
 // caller holds mu.
 func (q *queue) timeAt(seq uint64) watermark.Mark {
 	at := q.time.done
-	if q.time.passed < q.time.endsLoading {
-		return at // values still wait for a table, and after a restore those values would be late at any newer time
-	}
 	for i := range q.hand.len() {
+		if g := q.hand.at(i); g.releases && g.mark > q.time.passed {
+			break // values still wait for a table, and after a restore those values would be late at any newer time
+		}
 		if g := q.hand.at(i); g.mark > 0 && g.after < seq {
 			at = g.time.Before(at)
 		}
@@ -191,13 +240,26 @@ func (p *Port) HeldBackBy() string {
 	}
 	p.in.mu.Lock()
 	defer p.in.mu.Unlock()
-	by := p.in.time.least.HeldBackBy()
-	if by < 0 {
+	if w := p.in.time.wait; w != nil && w.holds && !p.in.time.told.Loading {
+		sender, _ := w.table.slowest()
+		return p.senderName(sender)
+	}
+	return p.inletName(p.in.time.least.HeldBackBy())
+}
+
+// inletName is like senderName for the index of an inlet, which may be -1.
+func (p *Port) inletName(index int) string {
+	if index < 0 {
 		return ""
 	}
+	return p.senderName(p.in.inlets[index].sender)
+}
+
+// senderName returns "uid (index)" for a sender, or "".
+func (p *Port) senderName(sender uint64) string {
 	for _, e := range p.Inputs {
 		for i, s := range e.Subtasks {
-			if s.ID == p.in.inlets[by].sender {
+			if s.ID == sender {
 				return fmt.Sprintf("%s (%d)", e.ChainUID, i)
 			}
 		}

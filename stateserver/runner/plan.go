@@ -303,6 +303,8 @@ func (b *planner) step(i int, s *simplev1.Step, step rounds.Step) ([]*stream, er
 		return b.join(step, kind.Join, arguments)
 	case *simplev1.Step_OuterJoin:
 		return b.join(step, kind.OuterJoin, arguments)
+	case *simplev1.Step_WaitingJoin:
+		return b.join(step, kind.WaitingJoin, arguments)
 	case *simplev1.Step_Final:
 		return b.final(step, kind.Final, arguments)
 	case *simplev1.Step_BuiltIn:

@@ -22,6 +22,8 @@ type heldTime struct {
 	strategy *holdfastv1.WatermarkStrategy
 	// `member` is nil unless the source is in an alignment group.
 	member *watermark.Member
+	// `coverage` is nil unless a join waits for the source.
+	coverage *coverage
 	// `ordered` holds the instructions that the source received with the newest watermark.
 	ordered sourceOrders
 	// `passed` is the newest watermark that the client has passed on, which means that the client has fired the timers that this
@@ -94,6 +96,7 @@ func (x *session) beginTime(f facts) {
 	for _, newest := range f.time.Newest {
 		t.source.Restore(newest, x.node.Now())
 	}
+	t.coverage = newCoverage(f)
 	if f.watermarks.GetFollowsSink() != "" {
 		t.source.Follow()
 	}
@@ -185,6 +188,9 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	if f.TimeAtEndMs != nil && t.strategy.GetFollowsSink() != "" {
 		t.source.Reached(min(*f.TimeAtEndMs, watermark.End-1))
 	}
+	if f.TimeAtEndMs != nil && t.coverage != nil {
+		t.coverage.answer(uint64(*f.TimeAtEndMs))
+	}
 	if f.MinTimestampMs != nil {
 		t.checkReopened(*f.MinTimestampMs, false)
 	}
@@ -208,7 +214,7 @@ func (t *heldTime) tell() {
 		return
 	}
 	now := t.x.node.Now()
-	m := t.room.makeRoom(t.source.Mark(now))
+	m := t.coverage.mark(t.room.makeRoom(t.source.Mark(now)))
 	if t.member != nil && m != t.told {
 		t.x.s.sessions.Notify()
 	}
@@ -278,6 +284,9 @@ func (t *heldTime) pushWatermark(m watermark.Mark) {
 	t.told, t.underWay, t.cutAt = m, append(t.underWay, sentMark{m, own}), m.Before(t.cutAt)
 	w := &holdfastv1.Watermark{FencingToken: t.x.hold.token, TimeMs: own.Time, DataTimeMs: own.DataTimeMs(), Idle: m.Idle, TablesLoading: m.Loading, Pause: t.ordered.pause}
 	w.StateNearLimit, w.TablesEnded = t.room.full, m.TablesEnded
+	if m.TableUncovered != 0 {
+		w.CoveredCheckpointId = new(m.TableUncovered - 1)
+	}
 	if t.end.keepsJoins {
 		_, w.JoinDataTimeMs = m.LastTimesMs()
 	}
@@ -343,7 +352,7 @@ func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 		return nil
 	}
 	if t.source == nil {
-		return new(t.room.raise(t.x.hold.edges.port.TimeAt(f.InputSeq)))
+		return new(t.room.raise(t.x.hold.edges.port.CutTime(f.CheckpointId, f.InputSeq)))
 	}
 	t.cut = timeCut{f.CheckpointId, map[splitID]int64{}}
 	for id, i := range t.x.hold.shape.order {

@@ -10,7 +10,7 @@ import (
 // sourceOrders holds the instructions that a source gets with a watermark (rules 15.7 and 15.8).
 type sourceOrders struct {
 	pause bool
-	// atEnd is watermark.Source.AtEnd.
+	// atEnd is watermark.Source.AtEnd, or the checkpoint that the source is asked to cover.
 	atEnd int64
 }
 
@@ -19,7 +19,11 @@ const askEvery = 100 * time.Millisecond
 
 // `orders` returns the instructions that accompany a watermark.
 func (t *heldTime) orders(m watermark.Mark, now time.Time) sourceOrders {
-	return sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
+	o := sourceOrders{pause: t.member != nil && t.member.Waits(m, now), atEnd: t.source.AtEnd()}
+	if t.coverage != nil {
+		o.atEnd = t.coverage.question()
+	}
+	return o
 }
 
 // `alignment` returns the report to send to the leader for a source in an alignment group, or nil for other sources.
@@ -44,9 +48,14 @@ func (x *session) align(slowest int64) {
 	}
 }
 
-// followSink updates the watermark from the written time of the sink that the source follows.
+// followSink updates the watermark from the written time of the sink that the source follows. A source for which a join waits
+// follows the completed checkpoints instead.
 func (t *heldTime) followSink(f facts) {
-	if t == nil || t.source == nil || len(f.written) == 0 || f.subtask.Token != t.x.hold.token {
+	if t == nil || t.source == nil || f.subtask.Token != t.x.hold.token {
+		return
+	}
+	if len(f.written) == 0 {
+		t.askCoverage(f.subtask.LatestCompleted)
 		return
 	}
 	marks := make([]watermark.Mark, len(f.written))

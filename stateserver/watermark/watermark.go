@@ -30,6 +30,11 @@ type Mark struct {
 	TablesEnded bool
 	// Drained is set at the end of time if a drain has caused it. The input still holds data time, since a later run continues it.
 	Drained bool
+	// Uncovered is set on the way to the table of a join that waits for its table (rule T12). The input has delivered everything that
+	// existed when any earlier checkpoint completed. With 0, nothing has to wait for the input.
+	Uncovered uint64
+	// TableUncovered is set in the mark for such a join. It is the oldest checkpoint whose values must still wait, or 0.
+	TableUncovered uint64
 	// `lags` is set if data time is earlier than Time. `data` then holds the data time.
 	lags bool
 	data int64

@@ -542,7 +542,7 @@ class KeyedStream(DataStream):
 
     def join_table(
         self, table: DataStream, function: Callable[[Any, Any], Any], how: str = "inner", as_of: bool = False,
-        row_type: Any = None, late_output: OutputTag | None = None, uid: str = "",
+        row_type: Any = None, late_output: OutputTag | None = None, uid: str = "", wait_for_table: bool = False,
     ) -> DataStream:
         """Joins each value with the table row that has the same key. `table` is one of three kinds of stream:
 
@@ -552,7 +552,9 @@ class KeyedStream(DataStream):
           is a Change or a pair that begins with the value's key.
 
         Whenever the job starts or restarts, the values to be joined wait until the table has been read to its end. The source of
-        the table starts at the earliest offset, unless the source is configured otherwise.
+        the table starts at the earliest offset, unless the source is configured otherwise. At other times a value can overtake a
+        row that was written before it. With `wait_for_table`, each value sees at least the rows that were written before the
+        value was read. It waits in state for one or two checkpoints, and longer while the table's source lags.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
         row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.
@@ -565,12 +567,16 @@ class KeyedStream(DataStream):
                 "a table join cannot be a full outer join, because a matching row can arrive at any later time: "
                 'use how="left", a window join or an interval join'
             )
+        if as_of and wait_for_table:
+            raise JobProgramError("an as-of join waits for its table's watermark already: remove wait_for_table")
         selector = table._inputs[0].selector if isinstance(table, KeyedStream) else None
         row_type = row_type or table_row(table._type(), table._annotated(), function, selector is not None)
         value_type = self._stored_type() if as_of else self._type()  # a released job may have values that never had to wait
         sources = [source for given in table._inputs for source in source_nodes(given.node)]
         from_files = all(isinstance(source.source, FileSource) for source in sources)
         join = replace(join_of(function, how, (value_type, row_type), late_output), table_key=selector, from_files=from_files)
+        if wait_for_table:
+            join = replace(join, waits=True, annotated_type=None if value_type else self._stored_type())
         for source in sources:
             source.is_table = True
             if hasattr(source.source, "as_table"):

@@ -260,6 +260,8 @@ class StreamExecutionEnvironment(Settings):
                 raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
             if _has_full_join(spec) and not _has_full_join(accepted):
                 raise JobProgramError("the program uses a full outer join, which the nodes do not support yet: upgrade them")
+            if _has_waiting_join(spec) and not _has_waiting_join(accepted):
+                raise JobProgramError("the program uses wait_for_table, which the nodes do not support yet: upgrade them")
             if _built_ins(accepted) != _built_ins(spec):
                 raise JobProgramError("the program uses built-in operators, which the nodes do not support yet: upgrade them")
             found = {operator.uid: operator.sink for operator in accepted.operators}
@@ -307,6 +309,10 @@ def _withdraws(spec: job.JobSpec) -> bool:
 
 def _has_full_join(spec: job.JobSpec) -> bool:
     return any(operator.definition.right_outer for operator in spec.operators)
+
+
+def _has_waiting_join(spec: job.JobSpec) -> bool:
+    return any(operator.definition.waits_for_table for operator in spec.operators)
 
 
 def _built_ins(spec: job.JobSpec) -> list[str]:

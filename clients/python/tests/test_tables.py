@@ -8,6 +8,8 @@ import pytest
 
 import holdfast as hf
 from holdfast.engine.chain.streamtypes import result_of_join, table_row
+from holdfast.engine.chain.timekeeper import ALL_COVERED
+from holdfast.engine.window.arrivals import Arrivals, due_places
 from holdfast.testing import StreamTest
 
 
@@ -130,3 +132,34 @@ def test_the_result_of_a_join_is_a_table_without_a_declared_type(function):
 ])
 def test_a_function_that_only_uses_a_class_has_no_known_result(function):
     assert result_of_join(function) is None
+
+
+def airline_of(code: str) -> Airline:
+    return Airline("United", code)
+
+
+def test_a_join_that_waits_stores_values_whose_class_is_only_annotated():
+    def build(codes, rows):
+        airlines = codes.map(airline_of).key_by(lambda airline: airline.code)
+        return airlines.join_table(rows, lambda airline, row: f"{airline.name} {row}", wait_for_table=True)
+
+    test = StreamTest(build)
+    test.send("k", "other", at=2, to="codes")
+    test.send(("k", 7), at=1, to="rows")
+    test.restart()
+    test.end()
+    assert test.output() == ["United 7"]
+
+
+def test_an_as_of_join_refuses_to_wait_for_its_table():
+    with pytest.raises(hf.JobProgramError, match="remove wait_for_table"):
+        joined(lambda rows: rows, [("k", 7)], as_of=True, wait_for_table=True)
+
+
+@pytest.mark.parametrize("first", [5, 2**31 - 1, 2**32 + 5])
+def test_the_values_of_covered_checkpoints_are_due_in_their_order(first):
+    arrivals = Arrivals()
+    early, late = (9, 2**63 + arrivals.next(first)), (3, arrivals.next(first))
+    second, third = (2, arrivals.next(first + 1)), (1, arrivals.next(first + 2))
+    for covered, count in {first: 2, first + 1: 3, first + 2**32: 2, ALL_COVERED: 4}.items():
+        assert due_places([third, second, late, early], first, covered) == [early, late, second, third][:count]

@@ -62,8 +62,11 @@ const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
 function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {
   const about = { host: hostname(), pid: process.pid, reports: true, takesDefaults: true }
-  // A node that would ignore rightOuter refuses the kind outerJoin.
-  const steps = job.plan.steps.map((step) => (step.join?.rightOuter ? { ...step, join: undefined, outerJoin: step.join } : step))
+  // A node that would ignore an option of a join refuses these kinds of step.
+  const steps = job.plan.steps.map((step) => {
+    if (step.join?.waitsForTable) return { ...step, join: undefined, waitingJoin: step.join }
+    return step.join?.rightOuter ? { ...step, join: undefined, outerJoin: step.join } : step
+  })
   const plan = { ...job.plan, ...about, steps, environment: forwarded(env), configFile, release: release(), client: CLIENT }
   checkSize(Plan.encode(plan).finish().length)
   return new Worker(new URL("./connection.js", import.meta.url), {

@@ -57,12 +57,15 @@ export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "
  * their times differ by an amount between two bounds. With `table`, each left value matches the latest row, or the row as of the
  * value's time. A row for which `deletes` returns true is removed from the table. With `allowedLateness`, a window is kept
  * for that many extra ms, and each late value makes the window emit all its pairs again.
+ *
+ * A value can overtake the latest row, although that row was written first. With `waitForTable`, each value sees at least the rows
+ * that were written before the value was read. It waits in state for one or two checkpoints, and longer while the table's source lags.
  */
 export type JoinOptions<R> = OperatorOptions &
   (
     | { window: Windows; allowedLateness?: number }
     | { between: [lower: number, upper: number] }
-    | { table: "newest" | "as-of"; deletes?(row: R): boolean }
+    | { table: "newest" | "as-of"; waitForTable?: boolean; deletes?(row: R): boolean }
   )
 
 export const DAY = 86_400_000
@@ -96,5 +99,7 @@ export function joinKind(how: JoinOptions<never>): DeepPartial<Join> {
     if (lower > upper) throw new RangeError(`the lower bound of an interval is above the upper one: ${lower} ms > ${upper} ms`)
     return { kind: JoinKind.INTERVAL, lowerMs: instant(lower), upperMs: instant(upper) }
   }
-  return { kind: how.table === "as-of" ? JoinKind.TABLE_AS_OF : JoinKind.TABLE }
+  if (how.table !== "as-of") return { kind: JoinKind.TABLE, waitsForTable: how.waitForTable }
+  if (how.waitForTable) throw new TypeError("an as-of join waits for its table's watermark already: remove waitForTable")
+  return { kind: JoinKind.TABLE_AS_OF }
 }

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 # Licensed under the Apache License, Version 2.0; see LICENSE.
-"""An explicit-state model of a lookup that waits for its table (rule Q91 of internal/sql/DESIGN.md).
+"""An explicit-state model of a lookup that waits for its table (rule Q91 of internal/sql/DESIGN.md, and T12 of README.md).
 
 The exit code is 0 if every configuration holds and every mutation is caught. --help lists the options.
 """

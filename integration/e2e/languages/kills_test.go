@@ -14,7 +14,13 @@ import (
 	"github.com/holdfast-io/holdfast/integration/kafka"
 )
 
-func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
+func TestMain(m *testing.M) {
+	if os.Getenv(envJoinInGo) != "" {
+		joinInGo()
+		return
+	}
+	os.Exit(harness.Run(m))
+}
 
 func TestLanguageKills_Go(t *testing.T)            { kills(t, "go") }
 func TestLanguageKills_GoOnNodes(t *testing.T)     { kills(t, "go-on-nodes") }

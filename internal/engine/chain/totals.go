@@ -19,6 +19,7 @@ const (
 	countDeadLettered
 	CountRevised
 	countWithdrawn
+	CountUnmatched
 	// countCombined counts the additional values that combined records represent, beyond the first value of each.
 	countCombined
 	countsOfOperator
@@ -167,7 +168,7 @@ func (c *Counts) totals(failed map[int]*slot.RecordError) []*holdfastv1.Operator
 		v := c.values[o.index:]
 		all[i] = &holdfastv1.OperatorTotals{
 			OperatorUid: o.node.UID, Late: v[CountLate], LateEmitted: v[CountLateEmitted], Skipped: v[countSkipped], DeadLettered: v[countDeadLettered], Revised: v[CountRevised],
-			Withdrawn: v[countWithdrawn],
+			Withdrawn: v[countWithdrawn], Unmatched: v[CountUnmatched],
 		}
 		of[o.node] = all[i]
 	}

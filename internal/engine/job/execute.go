@@ -82,7 +82,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 		return err
 	}
 	taken := submitted.GetSpec()
-	if err := cmp.Or(checkMigrations(spec, taken), checkStrictTime(spec, taken), checkFullJoins(spec, taken), e.checkWithdrawals(spec, taken)); err != nil {
+	if err := cmp.Or(checkMigrations(spec, taken), checkStrictTime(spec, taken), checkFullJoins(spec, taken), checkWaitingJoins(spec, taken), e.checkWithdrawals(spec, taken)); err != nil {
 		return err
 	}
 	defer e.followEdition(cmp.Or(taken.GetDefaults(), spec.GetDefaults()))()

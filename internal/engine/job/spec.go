@@ -116,6 +116,16 @@ func checkFullJoins(spec, taken *holdfastv1.JobSpec) error {
 		Message: "the cluster has nodes of an earlier release, which does not support full outer joins; upgrade all nodes first"}
 }
 
+// checkWaitingJoins returns an error if the cluster has dropped the wait of a table join from the job's specification.
+func checkWaitingJoins(spec, taken *holdfastv1.JobSpec) error {
+	waits := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetWaitsForTable() }
+	if !slices.ContainsFunc(spec.GetOperators(), waits) || slices.ContainsFunc(taken.GetOperators(), waits) {
+		return nil
+	}
+	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
+		Message: "the cluster has nodes of an earlier release, whose table joins cannot wait for their tables; upgrade all nodes first"}
+}
+
 // checkWithdrawals returns an error if the job asks for final results but the cluster has dropped withdrawals from the job's
 // specification.
 func (e *Environment) checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {

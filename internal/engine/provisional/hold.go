@@ -311,7 +311,7 @@ func (h *Hold[T]) noticeWait(at int64) {
 			"cannot take it back, and gets it when newer records show that it is complete, or after %s (pipeline.max-idle-lag). "+
 			"To get each version at once, ask for the stream with revisions", slot.ShownTime(at), time.Duration(longest)*time.Millisecond))
 	case longest == resultflow.Forever:
-		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input has paused, and final() holds a result of %s until newer records show that it is complete. "+
+		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input or one of its partitions is silent, and final() holds a result of %s until newer records show that it is complete. "+
 			"If the input stops, the last results wait for ever. To pass them on, give final() a longest wait", slot.ShownTime(at)))
 	}
 }

@@ -27,6 +27,9 @@ var TimerStates = [...]string{EventTime: "$event-time", ProcessingTime: "$proces
 // of the batch. The timer of values that wait for a table uses this time to fire once the table is read.
 const Earliest = math.MinInt64 + 1
 
+// AllCovered is above the id of any checkpoint. Added to Earliest, it is still before any real time.
+const AllCovered = 1 << 61
+
 // Timed is an operator that uses watermarks or timers.
 type Timed struct {
 	rt *Runtime
@@ -68,6 +71,10 @@ type Timed struct {
 	Definition *holdfastv1.OperatorDefinition
 	// JoinDataTime equals DataTime unless joinsKept is set. An as-of join keeps its rows from this time on.
 	JoinDataTime int64
+	// Covered is the newest checkpoint whose values a table join may release (rule 15.13), or AllCovered. A value that waits for the
+	// checkpoint n has an event timer at Earliest+n.
+	Covered    uint64
+	joinsTable bool
 	// joinsKept is set if the end of the input closes the chain's windows, but not its joins (rule 15.11).
 	joinsKept bool
 	// WaitsForTable is set by a table join, and cleared when the table is read. Until then none of the join's timers fires.
@@ -82,7 +89,7 @@ func (rt *Runtime) AddTimed(o *Timed, operatorUID string) {
 	if restored, known := rt.a.assign.GetRestoredWatermarksMs()[operatorUID]; known {
 		o.Watermark = restored
 	}
-	o.NewestStamped = o.Watermark
+	o.NewestStamped, o.joinsTable = o.Watermark, o.WaitsForTable
 	o.firedThrough, o.JoinDataTime = math.MinInt64, math.MinInt64
 	o.Passed, o.FinalThrough = math.MinInt64, math.MinInt64
 	rt.a.time.operators = append(rt.a.time.operators, o)
@@ -153,12 +160,32 @@ func (o *Timed) reach(w *holdfastv1.Watermark) bool {
 		if w.GetTablesLoading() || !assign.GetDataTime() && !rises {
 			return false
 		}
-		o.WaitsForTable, until, rises = false, max(until, Earliest), true
+		o.WaitsForTable, rises = false, true
+	}
+	if o.joinsTable {
+		before := o.Covered
+		until = o.cover(w)
+		rises = rises || o.Covered > before
 	}
 	if o.timers[EventTime] != nil {
 		o.timers[EventTime].Reach(until)
 	}
 	return rises || !assign.GetStrictTime()
+}
+
+// `cover` updates Covered from a watermark, and returns the time up to which the event timers of a table join are due.
+func (o *Timed) cover(w *holdfastv1.Watermark) int64 {
+	if w.CoveredCheckpointId == nil || !o.Definition.GetWaitsForTable() {
+		o.Covered = AllCovered
+		return max(o.Watermark, Earliest+AllCovered)
+	}
+	o.Covered = min(w.GetCoveredCheckpointId(), AllCovered)
+	return Earliest + int64(o.Covered)
+}
+
+// NextCheckpoint returns the lowest id that the attempt's next cut can have.
+func (rt *Runtime) NextCheckpoint() uint64 {
+	return max(rt.a.barriers.lastCut, rt.a.assign.GetRestoredCheckpointId()) + 1
 }
 
 // mayHaveProvisionalResults reports whether consumers may still keep some results of the operator apart.

@@ -7,8 +7,8 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// timesAhead is used by a source that reads a sink's output. It lists the announced times that the source has not reached yet,
-// earliest first (rule 15.8).
+// timesAhead is used by a source that reads a sink's output, or for which a join waits. It lists the announced times that the source
+// has not reached yet, earliest first (rules 15.8 and 15.13).
 type timesAhead []timeAhead
 
 // timeAhead is a time announced by the host. The source reaches that time once it has processed all records that the source's
@@ -47,6 +47,10 @@ func (all *timesAhead) takeReached(a *attempt) (value *int64) {
 	for i := range rest {
 		if t := &rest[i]; t.ends == nil {
 			ends, watched := a.opened.RecentEnds(t.said)
+			if !watched && a.opened.Connector() != nil { // nothing can wait for a source that does not know its present end
+				t.ends = []int64{}
+				continue
+			}
 			if !watched || len(ends) < len(a.read.positions) || slices.Contains(ends, -1) {
 				break
 			}

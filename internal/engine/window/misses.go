@@ -35,6 +35,7 @@ func (m *misses) checkRow(op *chain.Operator) {
 		return
 	}
 	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("a row of the key %s came after a value of that key had found no row. A table join does not join "+
-		"such a value again. An as-of join waits for the rows up to a value's time, and an interval join also for later ones",
+		"such a value again. To let each value wait for the rows that were written before it, use TableJoinWaiting in Go, or waitForTable in Java "+
+		"and TypeScript. An interval join also waits for later rows",
 		slot.ShownValue(op.ShownKey(op.Key))))
 }

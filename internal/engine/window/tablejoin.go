@@ -21,19 +21,21 @@ func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge fu
 }
 
 // tableJoin joins each value with the newest row for the value's key. In each attempt, values wait until the table is read.
+// With Pairing.Waits, each value also waits until the table covers the next checkpoint (rule T12).
 //
 // The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through.
 type tableJoin[K, L, ROW, R, OUT any] struct {
-	join    Pairing[L, R, OUT]
-	value   func(ROW) *R
-	merge   func(former, update R) (R, error)
-	op      *chain.Operator
-	time    *chain.TimerService
-	waiting *timeline[L]
-	row     *state.Map[bool, R]
-	inputs  *provisional.Inputs
-	rows    tableRows[R]
-	misses  misses
+	join     Pairing[L, R, OUT]
+	value    func(ROW) *R
+	merge    func(former, update R) (R, error)
+	op       *chain.Operator
+	time     *chain.TimerService
+	waiting  *timeline[L]
+	row      *state.Map[bool, R]
+	inputs   *provisional.Inputs
+	rows     tableRows[R]
+	misses   misses
+	arrivals arrivals
 	// `unique` is set while each key is expected to have one row, as in a table from files.
 	unique bool
 	// `found` holds the result of newestRow.
@@ -62,11 +64,11 @@ func (j *tableJoin[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
 }
 
 func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) error {
-	if j.op.Time.WaitsForTable {
-		if err := j.wait(v); err != nil {
+	if checkpoint := j.awaited(); j.op.Time.WaitsForTable || checkpoint > j.op.Time.Covered {
+		if err := j.wait(v, checkpoint); err != nil {
 			return err
 		}
-		return j.time.RegisterEventTimeTimer(slot.Earliest)
+		return j.time.RegisterEventTimeTimer(slot.Earliest + int64(checkpoint))
 	}
 	if !j.inputs.Exist() {
 		j.row.UsesOnlyThis()
@@ -81,8 +83,16 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 	return j.join.put(j.op, v, row, out) // the record has only this pair, so it fails as a record
 }
 
-// `wait` stores a value with its label.
-func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
+// `awaited` returns the checkpoint that the table must cover before the current value is joined, or 0.
+func (j *tableJoin[K, L, ROW, R, OUT]) awaited() uint64 {
+	if !j.join.Waits {
+		return 0
+	}
+	return j.op.Runtime.NextCheckpoint()
+}
+
+// `wait` stores a value with its label, and with the checkpoint that it waits for. Such a value is never provisional.
+func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L, checkpoint uint64) error {
 	at, mark := j.time.Timestamp(), provisional.MarkOf(j.op)
 	a, err := j.inputs.Admit(at)
 	if err != nil || a.Outdated {
@@ -100,6 +110,9 @@ func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L) error {
 	var flag uint64
 	if mark.IsRevision() {
 		flag = flagged
+	}
+	if checkpoint != 0 {
+		return j.waiting.put(at, flag|j.arrivals.next(checkpoint), v)
 	}
 	_, err = j.waiting.append(at, flag, v)
 	return err
@@ -136,13 +149,19 @@ func (j *tableJoin[K, L, ROW, R, OUT]) noticeRepeatedKey() error {
 	return err
 }
 
-// rowForValue returns the row of the current key, and remembers if there is none.
+// rowForValue returns the row of the current key. If there is none, it counts the value that an inner join drops.
 func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	row, err := j.newestRow()
-	if row == nil {
+	if row != nil || err != nil {
+		return row, err
+	}
+	if !j.join.LeftOuter {
+		j.op.Count(chain.CountUnmatched)
+	}
+	if !j.join.Waits { // a row that follows such a value was written after it
 		j.misses.add(j.op.Key)
 	}
-	return row, err
+	return nil, nil
 }
 
 // `merged` returns a key's row after an update. `update` is nil for a deletion. The former row is read only if it is needed.
@@ -171,7 +190,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) newestRow() (*R, error) {
 // OnTimer takes a withdrawn row back, or joins the values that have waited once the table is read.
 func (j *tableJoin[K, L, ROW, R, OUT]) OnTimer(timer provisional.Timer, _ K, out *chain.Collector[OUT]) error {
 	if !timer.IsForInputs() {
-		return j.releaseAll(out)
+		return j.releaseDue(uint64(timer.Time-slot.Earliest), out)
 	}
 	withdrawn, _, err := j.inputs.OnTimer(&timer)
 	if err != nil || len(withdrawn) == 0 || withdrawn[0].Data[0] != rightSide {
@@ -180,12 +199,20 @@ func (j *tableJoin[K, L, ROW, R, OUT]) OnTimer(timer provisional.Timer, _ K, out
 	return j.rows.withdraw(withdrawn)
 }
 
-func (j *tableJoin[K, L, ROW, R, OUT]) releaseAll(out *chain.Collector[OUT]) error {
-	waiting, err := j.waiting.between(chain.BeginOfTime, chain.EndOfTime)
+// releaseDue joins the values of the current key whose wait has ended. The key's timer for the given checkpoint has fired.
+func (j *tableJoin[K, L, ROW, R, OUT]) releaseDue(checkpoint uint64, out *chain.Collector[OUT]) error {
+	waiting, err := j.waiting.places(chain.BeginOfTime, chain.EndOfTime)
 	if err != nil {
 		return err
 	}
-	for _, w := range waiting {
+	if j.join.Waits {
+		waiting = duePlaces(waiting, checkpoint, j.op.Time.Covered)
+	}
+	for _, p := range waiting {
+		w, _, err := j.waiting.get(p)
+		if err != nil {
+			return err
+		}
 		var mark provisional.Mark
 		if w.n&flagged != 0 {
 			mark = provisional.RevisionMark

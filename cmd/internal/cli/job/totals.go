@@ -17,10 +17,12 @@ type totalsView struct {
 	RecordsOut  uint64 `json:"records_out"`
 	view.Dropped
 	// LateEmitted counts the late records that went to a side output.
-	LateEmitted uint64       `json:"late_emitted"`
-	Revised     uint64       `json:"revised"`
-	Withdrawn   uint64       `json:"withdrawn"`
-	Notices     []noticeView `json:"notices,omitempty"`
+	LateEmitted uint64 `json:"late_emitted"`
+	Revised     uint64 `json:"revised"`
+	Withdrawn   uint64 `json:"withdrawn"`
+	// Unmatched counts the values that an inner table join has dropped because their keys had no row.
+	Unmatched uint64       `json:"unmatched,omitempty"`
+	Notices   []noticeView `json:"notices,omitempty"`
 }
 
 type noticeView struct {
@@ -33,7 +35,7 @@ func viewTotals(totals []*holdfastv1.OperatorTotals) (out []totalsView) {
 		v := totalsView{
 			OperatorUID: t.GetOperatorUid(), RecordsIn: t.GetRecordsIn(), RecordsOut: t.GetRecordsOut(),
 			Dropped: view.Dropped{Late: t.GetLate(), Skipped: t.GetSkipped(), DeadLettered: t.GetDeadLettered()}, LateEmitted: t.GetLateEmitted(), Revised: t.GetRevised(),
-			Withdrawn: t.GetWithdrawn(),
+			Withdrawn: t.GetWithdrawn(), Unmatched: t.GetUnmatched(),
 		}
 		for _, n := range t.GetNotices() {
 			v.Notices = append(v.Notices, noticeView{n.GetKind(), n.GetText()})
@@ -53,6 +55,11 @@ func (a *Commands) writeDropped(w io.Writer, v descriptionView) {
 	}
 	if len(places) > 0 {
 		a.WriteField(w, "dropped", "%s: %s", view.Plural(v.Count(), "record", "records"), strings.Join(places, "; "))
+	}
+	for _, t := range v.Totals {
+		if t.Unmatched > 0 {
+			a.WriteField(w, "unmatched", "%s: %s dropped, because the table had no row for the key", t.OperatorUID, view.Plural(t.Unmatched, "record", "records"))
+		}
 	}
 	for _, t := range v.Totals {
 		for _, n := range t.Notices {

@@ -128,6 +128,7 @@ class Task:
         self.envelope = OF_RECORD  # of the current value; only `send` and the start and end of a timer change it
         self.takes_shortcuts = True
         self.is_restored = assign.restored_checkpoint_id > 0
+        self.next_checkpoint = assign.restored_checkpoint_id + 1  # the lowest id that the next cut can have
         self.time = Timekeeper(self)
         self.event_time = assign.event_time
         self.is_table = assign.loads_table  # its source is read to the end before time advances

@@ -17,6 +17,8 @@ if TYPE_CHECKING:
     from .operators import Operator
     from .task import Task
 
+ALL_COVERED = 1 << 61  # above the id of any checkpoint; added to PENDING, it is still before any real time
+
 
 class Timekeeper:
     """Holds the watermark of a chain and fires its timers, operator by operator, between two records."""
@@ -34,6 +36,10 @@ class Timekeeper:
         self.has_room = True  # whether the node has room for more provisional values
         self.joins_ended_at: int | None = None  # the data time of joins, if the end of the input closes only windows
         self.tables_ended = False  # the as-of join at the head of the chain gets no more rows
+        self.covered = ALL_COVERED
+        """The newest checkpoint whose values the table join at the head of the chain may release (15.13). A value that waits for
+        the checkpoint n has an event timer at PENDING + n.
+        """
         self._operators: list[Operator] = []  # in the order of the chain
         self._after_holds: list[Operator] = []  # the functions whose time waits for the data, with or without timers
         self._overdue = False
@@ -89,8 +95,11 @@ class Timekeeper:
         time.move_data_time(watermark, data_time, lagged)
         if time.loading:
             return
-        if event_timers is not None and (just_loaded or watermark > previous or not task.strict):
-            self._fire(operator, event_timers, max(watermark, PENDING) if just_loaded else watermark)
+        definition = operator.flow.definition
+        if event_timers is not None and definition is not None and definition.waits_for_table:
+            self._fire(operator, event_timers, PENDING + self.covered)
+        elif event_timers is not None and (just_loaded or watermark > previous or not task.strict):
+            self._fire(operator, event_timers, max(watermark, PENDING + ALL_COVERED) if just_loaded else watermark)
         if data_timers is not None and time.data_time > BEGIN_OF_TIME:
             self._fire(operator, data_timers, time.data_time)
         elif data_timers is not None:

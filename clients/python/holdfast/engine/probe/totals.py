@@ -23,6 +23,7 @@ class Tally:
         self.inputs: list[int] = []  # the slots whose sum is its input, mostly upstream outputs
         self._outputs: dict[str, int] = {}
         self.late, self.late_emitted, self.revised, self.withdrawn = slot(), slot(), slot(), slot()
+        self.unmatched = slot()
         self.skipped = self.dead_lettered = 0
         self.notices: dict[str, str] = {}
 
@@ -44,7 +45,7 @@ class Tally:
         return job.OperatorTotals(
             operator_uid=self.uid, records_in=came, records_out=sum(counts[slot] for slot in outputs) if outputs else came,
             late=counts[self.late], late_emitted=counts[self.late_emitted], revised=counts[self.revised], skipped=self.skipped,
-            withdrawn=counts[self.withdrawn], dead_lettered=self.dead_lettered,
+            withdrawn=counts[self.withdrawn], dead_lettered=self.dead_lettered, unmatched=counts[self.unmatched],
             notices=[job.Notice(kind=k, text=text) for k, text in self.notices.copy().items()],
         )
 

@@ -210,8 +210,9 @@ class Hold(TimedOperator):
             ))
         elif longest == FOREVER:
             self._tally.notice("final-waits", (
-                f"the input has paused, and final() holds a result of {moment(time)} until newer records show that it is "
-                "complete. If the input stops, the last results wait for ever. To pass them on, give final() a longest wait"
+                f"the input or one of its partitions is silent, and final() holds a result of {moment(time)} until newer "
+                "records show that it is complete. If the input stops, the last results wait for ever. To pass them on, give "
+                "final() a longest wait"
             ))
 
     def _notice_mark(self, time: int) -> None:

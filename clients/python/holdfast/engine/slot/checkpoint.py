@@ -83,6 +83,7 @@ class Checkpoints:
         changes, positions = task.copy.take(), self._poller.positions_now()
         self.seal = Seal(n, positions, snapshot, self.mark(everything=ends), self._poller.confirm(positions))
         self._last_barrier, self.halted = n, n if ends else 0
+        task.next_checkpoint = n + 1
         self.tell_time()
         task.published.send()  # the order of messages on the stream also defines the output's cut (12.2)
         passed = pb.BarrierPassed(checkpoint_id=n, ended_through_ms=task.time.ended_through(), **self._poller.place())

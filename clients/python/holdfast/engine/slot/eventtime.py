@@ -10,7 +10,7 @@ from typing import Any
 
 from holdfast._proto import operator_pb2 as pb
 from holdfast.engine.chain.task import Task
-from holdfast.engine.chain.timekeeper import Timekeeper
+from holdfast.engine.chain.timekeeper import ALL_COVERED, Timekeeper
 from holdfast.engine.chain.timerqueue import Due
 from holdfast.engine.reading.poller import Batch, Poller
 from holdfast.engine.reading.positions import Split
@@ -198,6 +198,7 @@ class EventTime:
         data_time = mark.data_time_ms if mark.HasField("data_time_ms") else None
         self._keeper.has_room = not mark.state_near_limit
         self._keeper.tables_ended |= mark.tables_ended
+        self._keeper.covered = mark.covered_checkpoint_id if mark.HasField("covered_checkpoint_id") else ALL_COVERED
         self._keeper.joins_ended_at = mark.join_data_time_ms if mark.HasField("join_data_time_ms") else None
         self._keeper.advance(mark.time_ms, data_time, mark.tables_loading)
         self._advancing = False

@@ -43,6 +43,8 @@ class Join:
     table_key: Callable[[Any], Any] | None = None  # of a table with key_by
     from_files: bool = False  # the table is read from files
     right: bool = False  # a right value without a partner is joined with None
+    waits: bool = False  # each value waits until the table has all that was written before the value was read
+    annotated_type: Any = None  # of such values, if only an annotation gives it
 
     def pairs(self, lefts: Sequence[Any], rights: Sequence[Any], null_key: bool) -> Iterable[tuple[Any, Any]]:
         """Returns the pairs of a window."""
@@ -134,7 +136,9 @@ class JoinOperator(TimedOperator):
 
 def table_definition(kind: job.OperatorKind, join: Join) -> job.OperatorDefinition:
     wrapped = [LEFT] if join.types[0] is None else []
-    return job.OperatorDefinition(kind=kind, left_outer=join.left, late_output=join.late is not None, wrapped_states=wrapped)
+    return job.OperatorDefinition(
+        kind=kind, left_outer=join.left, late_output=join.late is not None, wrapped_states=wrapped, waits_for_table=join.waits
+    )
 
 
 def move_values(former: Values, values: Values) -> None:

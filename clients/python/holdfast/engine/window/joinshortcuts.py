@@ -82,9 +82,12 @@ class JoinShortcuts(JoinOperator, Shortcuts):
 
 
 class FastTableJoin(TableJoin, JoinShortcuts):
+    def _has_shortcuts(self, argument: int) -> bool:
+        return argument == 1 and not self._has_former and not self._join.waits
+
     def value_handler(self, take: Each, argument: int) -> Each:
         """Joins a value whose key has a row with as few calls as possible, and passes other values to `take`."""
-        if argument != 1 or self._has_former:
+        if not self._has_shortcuts(argument):
             return take
         clock, function, own, counts, emitted = self._time, self._join.function, self._own, self._counts, self._emitted
         row_of_key = self._row._reader(True)
@@ -101,7 +104,7 @@ class FastTableJoin(TableJoin, JoinShortcuts):
         return handle
 
     def runner(self, argument: int) -> RunMany | None:
-        return self._join_many if argument == 1 and not self._has_former else None
+        return self._join_many if self._has_shortcuts(argument) else None
 
     def _join_many(self, stage: Stage, first: int, end: int, inbox: Sized) -> int:
         if self._time.loading or (outlet := self._outlet()) is None:
@@ -121,7 +124,7 @@ class FastTableJoin(TableJoin, JoinShortcuts):
         return self._emit_many(outlet, results(), records, self._task.origins.came(records), inbox)
 
     def combiner(self, argument: int) -> Combine | None:
-        return self._wait_all if argument == 1 and not self._has_former else None
+        return self._wait_all if self._has_shortcuts(argument) else None
 
     def _wait_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
         """Stores values without labels while the table is read. The values of one key share a timer."""

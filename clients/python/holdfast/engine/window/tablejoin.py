@@ -13,17 +13,20 @@ from holdfast.engine.records.stamps import Label
 from holdfast.functions import RuntimeContext
 from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME, EVENT_TIME, PENDING
 
+from .arrivals import Arrivals, due_places
 from .join import LEFT, LEFT_SIDE, RIGHT, RIGHT_SIDE, JoinOperator, move_values, table_definition
 from .tablerows import TableRows
 from .values import SIGN, Values
 
 REVISION_FLAG = SIGN  # in the number of a waiting value that is a revision
 REMEMBERED_MISSES = 4096
+FEWEST_RELEASED = 4096  # by one timer, if as many are due
+TYPED_LEFT = "typed-left-values"
 
 
 class TableJoin(JoinOperator):
     """Joins each value with the newest row for the value's key. While the table is read, at the start of each attempt, the values
-    wait.
+    wait. With `Join.waits`, each value also waits until the table covers the next checkpoint (rule T12).
 
     The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through."""
 
@@ -39,6 +42,9 @@ class TableJoin(JoinOperator):
     def _open_states(self, runtime_context: RuntimeContext) -> None:
         value_type, row_type = self._join.types
         self._waiting = Values(runtime_context.get_map_state, value_type, LEFT)
+        self._uncovered, self._arrivals = self._waiting, Arrivals()
+        if self._join.annotated_type is not None:  # LEFT keeps its type, so that a running job keeps its state
+            self._uncovered = Values(runtime_context.get_map_state, self._join.annotated_type, TYPED_LEFT)
         self._row = runtime_context.get_map_state(MapStateDescriptor(RIGHT, row_type, key_type=bool))  # see TableRows
         self._misses: set[Any] = set()  # recent keys whose values found no row, used only for a warning
         self._former_waiting = Values(self._operator.former_state, value_type, "waiting")
@@ -48,7 +54,9 @@ class TableJoin(JoinOperator):
     def process_element1(self, value: Any) -> None:
         if self._has_former:
             self._migrate()
-        if self._time.loading:
+        if self._join.waits and (self._time.loading or self._task.next_checkpoint > self._task.time.covered):
+            self._wait_for_checkpoint(value, self._task.next_checkpoint, self._label(1))
+        elif self._time.loading:
             self._wait(value, self._task.timestamp() or 0, self._label(1))
             self._time.set_timer(EVENT_TIME, PENDING, PHASE_NAME)
         elif (row := self._row.get(True)) is not None or self._record_miss():
@@ -61,6 +69,12 @@ class TableJoin(JoinOperator):
         if admitted.provisional and self._inputs.keep(admitted, bytes([LEFT_SIDE, mark_of(label)]) + self._waiting.encode(value)):
             return
         self._waiting.append(time, value, REVISION_FLAG if revision else 0)
+
+    def _wait_for_checkpoint(self, value: Any, checkpoint: int, label: Label | None) -> None:
+        """Stores a value until the table covers a checkpoint. Such a value is never provisional."""
+        flag = REVISION_FLAG if label is not None and label.revision else 0
+        self._uncovered.add(self._task.timestamp() or 0, flag + self._arrivals.next(checkpoint), value)
+        self._time.set_timer(EVENT_TIME, PENDING + checkpoint, PHASE_NAME)
 
     def process_element2(self, value: Any) -> None:
         if self._operator.has_null_key():  # it matches nothing
@@ -78,6 +92,10 @@ class TableJoin(JoinOperator):
 
     def _record_miss(self) -> bool:
         """Remembers that a value of the current key has found no row. Returns whether the value is emitted anyway."""
+        if not self._join.left:
+            self._counts[self._tally.unmatched] += 1
+        if self._join.waits:  # a row that follows such a value was written after it
+            return self._join.left
         if len(self._misses) == REMEMBERED_MISSES:
             self._misses.clear()
         self._misses.add(self._operator.held_key())
@@ -94,8 +112,8 @@ class TableJoin(JoinOperator):
         if "row-after-value" not in self._tally.notices:
             self._tally.notice("row-after-value", (
                 f"a row of the key {self._operator.current_key()!r:.60} came after a value of that key had found no row. A table "
-                "join does not join such a value again. An as-of join waits for the rows up to a value's time, and an interval "
-                "join also for later ones"
+                "join does not join such a value again. To let each value wait for the rows that were written before it, use "
+                "join_table(..., wait_for_table=True). An interval join also waits for later rows"
             ))
 
     def _handle_timer(self, timer: Timer) -> None:
@@ -105,15 +123,26 @@ class TableJoin(JoinOperator):
             if (withdrawn := self._inputs.take_withdrawn(timer)) and withdrawn[0].data[0] == RIGHT_SIDE:
                 self._rows.withdraw(withdrawn)
             return
-        for time, number, value in self._waiting.take_some():
+        due, more = self._take_due(timer.time - PENDING)
+        for time, number, value in due:
             self._release(label_of(REVISION_MARK if number >= REVISION_FLAG else 0), value, time)
-        if self._waiting.first_time() is not None:  # between two timers the output can leave, and a checkpoint can be cut
-            self._time.set_timer(EVENT_TIME, PENDING, PHASE_NAME)
+        if more:  # between two timers the output can leave, and a checkpoint can be cut
+            self._time.set_timer(EVENT_TIME, timer.time if self._join.waits else PENDING, PHASE_NAME)
             return
         waiting = self._inputs.between(BEGIN_OF_TIME, END_OF_TIME - 1)
         self._inputs.forget(waiting)
         for kept in waiting:
             self._release(label_of(kept.data[1], kept), self._waiting.decode(kept.data[2:]), kept.time)
+
+    def _take_due(self, checkpoint: int) -> tuple[list[tuple[int, int, Any]], bool]:
+        """Removes some values whose wait has ended, as the key's timer for a checkpoint has fired. Returns the values with their
+        times and numbers, and whether more are due."""
+        if not self._join.waits:
+            return self._waiting.take_some(), self._waiting.first_time() is not None
+        values = self._uncovered if checkpoint else self._waiting
+        places = due_places(values.places(-SIGN, SIGN), checkpoint, self._task.time.covered)
+        count = max(FEWEST_RELEASED, len(places) // 8)  # each part lists all places again
+        return values.take_at(places[:count]), len(places) > count
 
     def _release(self, label: Label, value: Any, time: int) -> None:
         """Joins a value that has waited."""

@@ -165,6 +165,17 @@ class Values:
         end = self._map._ordered().end_of_first_block()
         return self._items(*self._map._remove_between(b"", end or _place(SIGN)))
 
+    def take_at(self, places: Sequence[tuple[int, int]]) -> list[tuple[int, int, Any]]:
+        """Like `take`, for the values with these times and numbers, in their order."""
+        ordered, keys = self._map._ordered(), [_place(*place) for place in places]
+        items = self._items(keys, map(ordered.__getitem__, keys))
+        if len(keys) == len(ordered):
+            self.remove(-SIGN, SIGN)
+            return items
+        for key in keys:
+            self._map._remove_between(key, key + b"\0")
+        return items
+
     def latest(self, end: int, count: int = 1) -> list[Any]:
         """Returns `count` copies of the latest value before some time, or Nones if there is no such value."""
         ordered = self._map._ordered()

@@ -112,6 +112,18 @@ public final class JoinedStreams<A, B> {
         return this;
     }
 
+    /**
+     * Lets each value of a table join see at least the rows that were written before the value was read. Without this option, a
+     * value can overtake such a row. The value waits in state for one or two checkpoints, and longer while the table's source lags.
+     */
+    public JoinedStreams<A, B> waitForTable() {
+        if (join.getKind() != JoinKind.JOIN_KIND_TABLE) {
+            throw new IllegalArgumentException("waitForTable is for joinTable, since other joins wait for the watermark");
+        }
+        join.setWaitsForTable(true);
+        return this;
+    }
+
     /** Sets a filter that marks deletes: if the filter returns true for a row, the row's key is deleted from the table. */
     public JoinedStreams<A, B> deleteWhere(FilterFunction<B> deletes) {
         this.deletes = deletes;

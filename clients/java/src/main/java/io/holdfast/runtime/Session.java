@@ -38,10 +38,18 @@ public final class Session {
         endpoint = new Endpoint(environment);
     }
 
+    /** Gives a join the kind of step that a node refuses if it would ignore the join's options. */
+    private static Step refusedByOlderNodes(Step step) {
+        if (step.getJoin().getWaitsForTable()) {
+            return step.toBuilder().setWaitingJoin(step.getJoin()).build();
+        }
+        return step.getJoin().getRightOuter() ? step.toBuilder().setOuterJoin(step.getJoin()).build() : step;
+    }
+
     /** Completes the plan from the graph and the environment, and runs it. */
     public End run(Plan.Builder plan) throws Exception {
-        for (Step step : graph.compile()) { // a node that would ignore right_outer refuses the kind outer_join
-            plan.addSteps(step.getJoin().getRightOuter() ? step.toBuilder().setOuterJoin(step.getJoin()).build() : step);
+        for (Step step : graph.compile()) {
+            plan.addSteps(refusedByOlderNodes(step));
         }
         plan.setClient("holdfast-java " + Program.VERSION).setRelease(Program.release());
         plan.setHost(Program.host()).setPid((int) ProcessHandle.current().pid()).setReports(true);
