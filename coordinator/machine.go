@@ -114,6 +114,7 @@ func NewMachine(keyed KeyedState) *Machine {
 // A command that needs a higher cluster version than the committed one is refused, so that the proposer's mistake cannot change the
 // state.
 func (m *Machine) Apply(index uint64, cmd *internalv1.Command) (*internalv1.CommandResult, error) {
+	m.advanceClock(cmd)
 	r, err := m.apply(index, cmd)
 	if err == nil {
 		m.endLeaving(index)

@@ -15,7 +15,7 @@ import (
 // Records returns the whole state as records that later calls of Apply do not change. Their order depends only on the log.
 func (view *View) Records() []*internalv1.Record {
 	out := make([]*internalv1.Record, 0, 1+len(view.jobs)+len(view.nodes)+len(view.requests)+len(view.endedNames.oldestFirst))
-	meta := &internalv1.Meta{NextSubtaskId: view.nextSubtaskID, ClusterVersion: view.clusterVersion, Rules: view.rules, Quotas: view.quotas}
+	meta := &internalv1.Meta{NextSubtaskId: view.nextSubtaskID, ClusterVersion: view.clusterVersion, Rules: view.rules, Quotas: view.quotas, ClockMs: view.clockMs}
 	out = append(out, &internalv1.Record{Record: &internalv1.Record_Meta{Meta: meta}})
 	for _, j := range view.jobs {
 		r := jobRecord(j)
@@ -49,6 +49,7 @@ func RestoreMachine(keyed KeyedState, records []*internalv1.Record) (*Machine, e
 				return nil, err
 			}
 			m.nextSubtaskID, m.clusterVersion, m.rules, m.quotas = r.Meta.NextSubtaskId, r.Meta.ClusterVersion, r.Meta.Rules, r.Meta.Quotas
+			m.clockMs = r.Meta.ClockMs
 		case *internalv1.Record_Job:
 			if r.Job.Spec == nil || r.Job.Counts == nil || r.Job.Restart == nil {
 				return nil, fmt.Errorf("record %d: job %q is incomplete", i, r.Job.JobId)

@@ -52,14 +52,14 @@ func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 		st.EndsWithoutCheckpoint++
 		return nil
 	}
-	s := suspected(st, e.record)
+	s, nowMs := suspected(st, e.record), m.clock(e.timeMs)
 	if s == nil {
-		s = &internalv1.SuspectedRecord{Record: e.record, FirstMs: e.timeMs}
+		s = &internalv1.SuspectedRecord{Record: e.record, FirstMs: nowMs}
 		st.Suspected = append(st.Suspected, s)
 		st.Suspected = st.Suspected[max(len(st.Suspected)-maxSuspected, 0):]
 	}
 	s.Ends++
-	if s.Ends < culpritEnds || e.why != nil && e.timeMs-s.FirstMs < outageMs {
+	if s.Ends < culpritEnds || e.why != nil && nowMs-s.FirstMs < outageMs {
 		return nil
 	}
 	st.Suspected = slices.DeleteFunc(st.Suspected, func(x *internalv1.SuspectedRecord) bool { return x == s })

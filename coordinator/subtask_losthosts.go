@@ -33,10 +33,11 @@ func (m *Machine) countLostHost(index uint64, ref SubtaskRef, timeMs int64) *hol
 	if ref.Subtask.FencingToken < lost.Index {
 		return nil // the subtask was on this node before the last loss, so that loss did not move the subtask here
 	}
-	for len(lost.TimesMs) > 0 && timeMs-lost.TimesMs[0] > fatalWithinMs {
+	nowMs := m.clock(timeMs)
+	for len(lost.TimesMs) > 0 && nowMs-lost.TimesMs[0] > fatalWithinMs {
 		lost.Names, lost.TimesMs = lost.Names[1:], lost.TimesMs[1:]
 	}
-	lost.Names, lost.TimesMs = append(lost.Names, m.NodeName(ref.Subtask.NodeId)), append(lost.TimesMs, timeMs)
+	lost.Names, lost.TimesMs = append(lost.Names, m.NodeName(ref.Subtask.NodeId)), append(lost.TimesMs, nowMs)
 	lost.Index, lost.Checkpointed = index, false
 	if len(lost.Names) < fatalHosts {
 		return nil

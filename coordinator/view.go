@@ -27,6 +27,7 @@ type View struct {
 	endedNames     endedNames            // from cluster version 3 on
 	rules          *holdfastv1.Rules     // since cluster version 7; replaced as a whole, never modified in place
 	quotas         []*holdfastv1.Quota   // since cluster version 8; sorted by subject; replaced as a whole, never modified in place
+	clockMs        int64                 // since cluster version 14
 
 	// Indexes over the above, rebuilt by Restore.
 	byID      map[string]jobState

@@ -26,7 +26,7 @@ func TestClockJumps_NobodyNotices(t *testing.T) {
 	scenario.ClockJumps(t, harness.InProcess(t, harness.Options{Tune: wrongClocks()}))
 }
 
-func TestClockAhead_AnEarlySuspensionLosesNothing(t *testing.T) {
+func TestClockAhead_SuspendsNoJobEarly(t *testing.T) {
 	var ahead atomic.Int64
 	tune := func(_ harness.Node, cfg *daemon.Config) {
 		skew := time.Duration(ahead.Load())

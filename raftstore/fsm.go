@@ -34,6 +34,8 @@ type fsm struct {
 	version atomic.Uint32
 	// `clock` is the node's clock, used only for metrics. It is nil until the node serves.
 	clock atomic.Pointer[func() time.Time]
+	// clusterClock follows the readings in the log. It is not replicated.
+	clusterClock clusterClock
 
 	// `sizes`, if not nil, counts the bytes of coordinator records by kind.
 	sizes map[string]uint64
@@ -80,6 +82,9 @@ func (f *fsm) apply(entries []Entry, cmds []*internalv1.Command) ([]any, []strin
 			return nil, nil, fmt.Errorf("entry %d: %w", entries[i].Index, err)
 		}
 		results[i] = r
+		if c.ClockMs != 0 {
+			f.clusterClock.observe(f.machine.ClockMs())
+		}
 		f.commands++
 		f.lastIndex = entries[i].Index
 		if c.GetMarkHash() != nil {

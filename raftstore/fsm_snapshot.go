@@ -89,6 +89,7 @@ func (f *fsm) swap(index uint64, m *coordinator.Machine, k *keyedState) {
 	m.SetMetrics(f.metrics)
 	f.machine, f.keyed = m, k
 	f.lastIndex, f.restored = index, index
+	f.clusterClock.observe(m.ClockMs())
 	f.version.Store(m.ClusterVersion())
 	touched := m.TakeTouched()
 	f.mu.Unlock()

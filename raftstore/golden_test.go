@@ -124,7 +124,7 @@ func TestGolden_HasEveryCommand(t *testing.T) {
 		require.NoError(t, proto.Unmarshal(e.Payload, &c))
 		seen[commandName(&c)] = true
 	}
-	fields := (&internalv1.Command{}).ProtoReflect().Descriptor().Fields()
+	fields := (&internalv1.Command{}).ProtoReflect().Descriptor().Oneofs().ByName("command").Fields()
 	for i := range fields.Len() {
 		if name := string(fields.Get(i).Name()); !seen[name] {
 			t.Errorf("command %s is not in %s: add it to goldenLog.script and, while version %d is not released, run go test ./raftstore -run Golden -golden",

@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
@@ -40,6 +41,9 @@ func (s *Store) ShowAt(now func() time.Time) { s.fsm.clock.Store(&now) }
 // Submit proposes a marshalled internalv1.Command. The order of calls is the
 // order in the log.
 func (s *Store) Submit(ctx context.Context, command []byte) Pending {
+	if feature.ClusterClock.EnabledAt(s.ClusterVersion()) && s.IsLeader() {
+		command = s.fsm.clusterClock.stamped(command)
+	}
 	return Pending{s.Node.Propose(ctx, CommandType, command)}
 }
 

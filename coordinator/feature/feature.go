@@ -114,4 +114,5 @@ const (
 	EvictedStates  Feature = 14 // the cluster remembers that it has deleted a job's state early, and the job's savepoint
 
 	WaitingJoins Feature = 14 // a table join can wait for its table
+	ClusterClock Feature = 14 // rules that count failures measure time with a clock that all nodes share
 )

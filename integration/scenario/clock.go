@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
-	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -21,11 +20,10 @@ func ClockJumps(t *testing.T, c *harness.Cluster) {
 	cfg.CheckpointMs = 100
 	working := harness.StartOperator(t, cfg, c.Addresses())
 	c.WaitStatus("counter", holdfastv1.JobStatus_JOB_STATUS_RUNNING)
-	// A third failure could suspend a job: how long a record has been failing is measured with the clocks of several hosts.
-	const failures = 2
+	const failures = 4
 	failing := harness.NewFeed(t, 1, 10)
 	failing.Produce(500)
-	strategies := map[string]string{"failing-fast": "fixed-delay:2:100", "failing-slowly": "fixed-delay:2:1000"}
+	strategies := map[string]string{"failing-fast": "fixed-delay:4:100", "failing-slowly": "fixed-delay:4:1000"}
 	for name, strategy := range strategies {
 		bad := failing.Operator(name)
 		bad.CheckpointMs, bad.Restart = 50, strategy
@@ -60,8 +58,8 @@ func ClockJumps(t *testing.T, c *harness.Cluster) {
 	c.VerifyReplicas()
 }
 
-// ClockAhead lets a record keep failing while its job's only node restarts with a clock that is an hour ahead. The record then
-// seems to have failed for an hour, so the job is suspended early. Once resumed, it counts every record exactly once.
+// ClockAhead lets a record keep failing while its job's only node restarts with a clock that is an hour ahead. The job goes
+// on restarting, because the record has not failed for ten minutes. Once the record passes, the job counts every record exactly once.
 // setAhead changes the clock that the node finds at its next start.
 func ClockAhead(t *testing.T, c *harness.Cluster, setAhead func()) {
 	feed := harness.NewFeed(t, 1, 10)
@@ -73,21 +71,21 @@ func ClockAhead(t *testing.T, c *harness.Cluster, setAhead func()) {
 	cfg.FailFile = filepath.Join(t.TempDir(), "failures")
 	writeNumber(t, cfg.FailFile, 100_000)
 	harness.StartOperator(t, cfg, c.Addresses())
-	c.WaitJob(cfg.Job, "four restarts without a suspension", func(d *holdfastv1.JobDescription) error {
-		if d.Summary.Restarts < 4 {
-			return fmt.Errorf("it is %s after %d restarts", d.Summary.Status, d.Summary.Restarts)
-		}
-		return nil
-	})
+	waitRestarts := func(n uint64) {
+		c.WaitJob(cfg.Job, "restarts without a suspension", func(d *holdfastv1.JobDescription) error {
+			if d.Summary.Restarts < n {
+				return fmt.Errorf("it is %s after %d of %d restarts: %v", d.Summary.Status, d.Summary.Restarts, n, d.Reason)
+			}
+			return nil
+		})
+	}
+	waitRestarts(4)
 
 	setAhead()
 	c.Restart(0)
-	why := c.WaitStatus(cfg.Job, holdfastv1.JobStatus_JOB_STATUS_SUSPENDED).Reason
-	if why.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_RECORD_ENDS_ATTEMPTS {
-		t.Errorf("the job is suspended with %v, want RECORD_ENDS_ATTEMPTS", why)
-	}
+	before := c.WaitJob(cfg.Job, "the job", func(*holdfastv1.JobDescription) error { return nil }).Summary.Restarts
+	waitRestarts(before + 5)
 
 	writeNumber(t, cfg.FailFile, 0)
-	require.NoError(t, c.ResumeJob(cfg.Job, false))
 	feed.CheckFinal(c, cfg.Job, nil)
 }
