@@ -40,8 +40,8 @@ type RestoredTime struct {
 	// PassedWatermark and PassedDataTime are the times that had reached every operator of the chain. They are earlier than the
 	// chain's own times if timers were still due.
 	PassedWatermark, PassedDataTime int64
-	// Newest holds the highest timestamp of each split, in the order of Assign.splits.
-	Newest []int64
+	// Newest holds the highest timestamp of each split, in the order of Assign.splits. Shown has their data times.
+	Newest, Shown []int64
 	// MaxIdleLag is how long a silent split holds back data time, or 0 if data time is simply the watermark. Settles is set if
 	// event time advances to the newest split's time after a minute of silence.
 	MaxIdleLag time.Duration
@@ -93,19 +93,7 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out.OutputLags = followsSQL(j.Spec, v.Chain)
 	out.Awaited = AwaitedOperators(j.Spec)[v.OperatorUid] != nil
 	out.describeJoins(j, v.Chain, view.Has(feature.KeptJoins))
-	newest := map[splitKey]int64{}
-	for _, p := range restoredPositions(j, v, st) {
-		if p.MaxTimestampMs != nil {
-			newest[splitKey{p.Topic, p.Partition}] = *p.MaxTimestampMs
-		}
-	}
-	for _, s := range startSplits(j, v, st) {
-		at, known := newest[splitKey{s.Topic, s.Partition}]
-		if !known {
-			at = math.MinInt64
-		}
-		out.Newest = append(out.Newest, at)
-	}
+	out.Newest, out.Shown = splitTimes(ref)
 	switch {
 	case fromRestore(j, st):
 		out.Watermark, out.DataTime = restoredTimes(j.Restore, v.Chain, followsTimers(j.Spec, v.OperatorUid))
@@ -125,6 +113,24 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	}
 	out.OperatorWatermarks = out.operatorWatermarks(ref)
 	return out
+}
+
+// splitTimes returns the fields Newest and Shown of a RestoredTime.
+func splitTimes(ref SubtaskRef) (newest, shown []int64) {
+	positions := map[splitKey]*holdfastv1.Position{}
+	for _, p := range restoredPositions(ref.Job, ref.Vertex, ref.Subtask) {
+		if p.MaxTimestampMs != nil {
+			positions[splitKey{p.Topic, p.Partition}] = p
+		}
+	}
+	for _, s := range startSplits(ref.Job, ref.Vertex, ref.Subtask) {
+		at, data := int64(math.MinInt64), int64(math.MinInt64)
+		if p := positions[splitKey{s.Topic, s.Partition}]; p != nil {
+			at, data = *p.MaxTimestampMs, dataTimeOr(p.DataTimestampMs, math.MinInt64)
+		}
+		newest, shown = append(newest, at), append(shown, data)
+	}
+	return newest, shown
 }
 
 // operatorWatermarks computes the field OperatorWatermarks from the other fields.

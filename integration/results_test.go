@@ -295,6 +295,25 @@ func TestResults_StrictTimeWaitsForEverySplit(t *testing.T) {
 	p.expect("0:2")
 }
 
+// The second partition was read to its end before the restart, far past the window. So the result waits only for the first one.
+func TestResults_APartitionKeepsItsDataTimeInARestart(t *testing.T) {
+	for _, parallelism := range []int{1, 2} {
+		p := newTimed(t, 2, strategy())
+		final := func(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+			p.print(holdfast.Final(holdfast.AggregateWindow(holdfast.Window(times, seconds), "counts", holdfast.Count[int64]()), "final"))
+		}
+		p.send(0, 100)
+		p.send(1, 200, 100_000)
+		stop, _ := p.deploy(1, final)
+		p.totals("counts", "in 3 out 0 late 0 skipped 0 revised 0")
+		t.Log(stop())
+		p.deploy(parallelism, final)
+		p.c.WaitCheckpoint(p.job, p.c.Completed(p.job))
+		p.send(0, 50_000)
+		p.expect("0:2")
+	}
+}
+
 func TestResults_ATableIsReadAgainAfterARestart(t *testing.T) {
 	p := newTimed(t, 1, strategy())
 	p.topic("rates")

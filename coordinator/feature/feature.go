@@ -113,6 +113,7 @@ const (
 	RestoredCopies Feature = 14 // a copy of a job's checkpoint can be restored while that job's record exists
 	EvictedStates  Feature = 14 // the cluster remembers that it has deleted a job's state early, and the job's savepoint
 
-	WaitingJoins Feature = 14 // a table join can wait for its table
-	ClusterClock Feature = 14 // rules that count failures measure time with a clock that all nodes share
+	WaitingJoins   Feature = 14 // a table join can wait for its table
+	ClusterClock   Feature = 14 // rules that count failures measure time with a clock that all nodes share
+	SplitDataTimes Feature = 14 // checkpoints hold the data time of each split
 )

@@ -46,7 +46,7 @@ var publicFields = map[protoreflect.Name]string{
 	"SinkDescription":     "id operator_uid node_id node_name topics bootstrap_servers connector url problem",
 	"SubtaskDescription":  "operator_uid node_id instance_id process_id node_name",
 	"ReplicationSlot":     "operator_uid name",
-	"SubtaskFlow":         "held_back_by",
+	"SubtaskFlow":         "held_back_by data_time_held_back_by",
 	"StateSize":           "name",
 	"OperatorTotals":      "operator_uid",
 	"Notice":              "kind",

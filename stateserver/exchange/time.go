@@ -247,6 +247,16 @@ func (p *Port) HeldBackBy() string {
 	return p.inletName(p.in.time.least.HeldBackBy())
 }
 
+// DataTimeHeldBackBy is like HeldBackBy, for data time while that is behind the watermark.
+func (p *Port) DataTimeHeldBackBy() string {
+	if p.in == nil || p.in.time == nil {
+		return ""
+	}
+	p.in.mu.Lock()
+	defer p.in.mu.Unlock()
+	return p.inletName(p.in.time.least.DataTimeHeldBackBy())
+}
+
 // inletName is like senderName for the index of an inlet, which may be -1.
 func (p *Port) inletName(index int) string {
 	if index < 0 {

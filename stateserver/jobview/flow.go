@@ -31,6 +31,8 @@ type Time struct {
 	HeldBackBy string
 	// WaitsFor is like HeldBackBy, for the first subtask that has no watermark yet.
 	WaitsFor string
+	// DataTimeHeldBackBy is like HeldBackBy, for DataTime.
+	DataTimeHeldBackBy string
 }
 
 // FlowOf returns the flow of one subtask.
@@ -82,7 +84,7 @@ func (f *Flow) add(s *holdfastv1.SubtaskDescription) {
 	if x.BusyMsPerSecond != nil && (f.Busiest == nil || *x.BusyMsPerSecond > f.busyMs()) {
 		f.Busiest = s
 	}
-	t := Time{Watermark: x.WatermarkMs, DataTime: x.DataTimeMs, HeldBackBy: x.GetHeldBackBy()}
+	t := Time{Watermark: x.WatermarkMs, DataTime: x.DataTimeMs, HeldBackBy: x.GetHeldBackBy(), DataTimeHeldBackBy: x.GetDataTimeHeldBackBy()}
 	if t.Watermark == nil {
 		t.WaitsFor = t.HeldBackBy
 	}
@@ -92,7 +94,7 @@ func (f *Flow) add(s *holdfastv1.SubtaskDescription) {
 func (t *Time) add(o Time) {
 	t.WaitsFor = cmp.Or(t.WaitsFor, o.WaitsFor)
 	if o.DataTime != nil && (t.DataTime == nil || *o.DataTime < *t.DataTime) {
-		t.DataTime = o.DataTime
+		t.DataTime, t.DataTimeHeldBackBy = o.DataTime, o.DataTimeHeldBackBy
 	}
 	if o.Watermark != nil && (t.Watermark == nil || *o.Watermark < *t.Watermark) {
 		t.Watermark, t.HeldBackBy = o.Watermark, o.HeldBackBy

@@ -100,10 +100,19 @@ func (g Graph) Read(totals []*holdfastv1.OperatorTotals) (records int64) {
 
 // Cause follows a value of HeldBackBy upstream from subtask to subtask, and returns the split at the end of that path.
 func (g Graph) Cause(heldBackBy string) string {
+	return g.follow(heldBackBy, (*holdfastv1.SubtaskFlow).GetHeldBackBy)
+}
+
+// DataTimeCause is like Cause for a value of DataTimeHeldBackBy.
+func (g Graph) DataTimeCause(heldBackBy string) string {
+	return g.follow(heldBackBy, func(f *holdfastv1.SubtaskFlow) string { return cmp.Or(f.GetDataTimeHeldBackBy(), f.GetHeldBackBy()) })
+}
+
+func (g Graph) follow(heldBackBy string, next func(*holdfastv1.SubtaskFlow) string) string {
 	by := map[string]string{}
 	for _, c := range g {
 		for _, s := range c.Subtasks {
-			by[fmt.Sprintf("%s (%d)", s.GetOperatorUid(), s.GetIndex())] = s.GetFlow().GetHeldBackBy()
+			by[fmt.Sprintf("%s (%d)", s.GetOperatorUid(), s.GetIndex())] = next(s.GetFlow())
 		}
 	}
 	for range g {

@@ -68,11 +68,14 @@ type heldTime struct {
 // sentMark is a mark of the subtask, and the mark that the client got for it.
 type sentMark struct{ mark, client watermark.Mark }
 
-// timeCut is the event time in a snapshot: the watermark and, for a source, the highest timestamp of each split.
+// timeCut is the event time in a snapshot: the watermark and, for a source, the times of each split that has had a record.
 type timeCut struct {
 	checkpoint uint64
-	newest     map[splitID]int64
+	splits     map[splitID]splitTimes
 }
+
+// splitTimes holds the results of watermark.Source.Newest and Shown.
+type splitTimes struct{ newest, shown int64 }
 
 // beginTime sets up event time for an attempt, if the job uses event time. The caller holds mu.
 func (x *session) beginTime(f facts) {
@@ -93,8 +96,8 @@ func (x *session) beginTime(f facts) {
 		return
 	}
 	t.source, t.told.Loading, t.early = watermark.NewSource(strategyOf(f), from), f.assign.LoadsTable, newEarlyTimers(f, t.resumed)
-	for _, newest := range f.time.Newest {
-		t.source.Restore(newest, x.node.Now())
+	for i, newest := range f.time.Newest {
+		t.source.Restore(newest, f.time.Shown[i], x.node.Now())
 	}
 	t.coverage = newCoverage(f)
 	if f.watermarks.GetFollowsSink() != "" {
@@ -354,10 +357,10 @@ func (t *heldTime) atCut(f *holdfastv1.BarrierPassed) *watermark.Mark {
 	if t.source == nil {
 		return new(t.room.raise(t.x.hold.edges.port.CutTime(f.CheckpointId, f.InputSeq)))
 	}
-	t.cut = timeCut{f.CheckpointId, map[splitID]int64{}}
+	t.cut = timeCut{f.CheckpointId, map[splitID]splitTimes{}}
 	for id, i := range t.x.hold.shape.order {
 		if newest := t.source.Newest(i); newest != watermark.None {
-			t.cut.newest[id] = newest
+			t.cut.splits[id] = splitTimes{newest, t.source.Shown(i)}
 		}
 	}
 	// After a restore at another parallelism, a split without a record must still hold back data time, unless other subtasks of
@@ -385,11 +388,17 @@ func (t *heldTime) outputTime(upserts bool) *int64 {
 // position's time stays unset, and the split reports its time again later.
 func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position) {
 	for _, p := range positions {
-		p.MaxTimestampMs = nil
-		if t != nil && t.cut.checkpoint == checkpoint {
-			if newest, known := t.cut.newest[splitID{p.Topic, p.Partition}]; known {
-				p.MaxTimestampMs = &newest
-			}
+		p.MaxTimestampMs, p.DataTimestampMs = nil, nil
+		if t == nil || t.cut.checkpoint != checkpoint {
+			continue
+		}
+		times, known := t.cut.splits[splitID{p.Topic, p.Partition}]
+		if !known {
+			continue
+		}
+		p.MaxTimestampMs = &times.newest
+		if times.shown > watermark.None+1 && feature.SplitDataTimes.EnabledAt(t.x.node.ClusterVersion()) {
+			p.DataTimestampMs = &times.shown
 		}
 	}
 }
@@ -409,7 +418,7 @@ func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 	}
 	f.WatermarkMs, f.DataTimeMs, f.LateRecords = t.watermarkMs(), t.told.DataTimeMs(), t.x.hold.source.late
 	if t.source == nil {
-		f.HeldBackBy = t.x.hold.edges.port.HeldBackBy()
+		f.HeldBackBy, f.DataTimeHeldBackBy = t.x.hold.edges.port.HeldBackBy(), t.x.hold.edges.port.DataTimeHeldBackBy()
 		return
 	}
 	if sink := t.strategy.GetFollowsSink(); sink != "" {
@@ -418,12 +427,19 @@ func (t *heldTime) describe(f *holdfastv1.SubtaskFlow) {
 		}
 		return
 	}
-	by := t.source.HeldBackBy()
+	if t.told.Time != watermark.End {
+		f.HeldBackBy, f.DataTimeHeldBackBy = t.splitName(t.source.HeldBackBy()), t.splitName(t.source.DataTimeHeldBackBy())
+	}
+}
+
+// splitName returns "topic-partition" for the index of a split, or "" for -1.
+func (t *heldTime) splitName(index int) string {
 	for id, i := range t.x.hold.shape.order {
-		if i == by && t.told.Time != watermark.End {
-			f.HeldBackBy = fmt.Sprintf("%s-%d", id.topic, id.partition)
+		if i == index {
+			return fmt.Sprintf("%s-%d", id.topic, id.partition)
 		}
 	}
+	return ""
 }
 
 // `next` describes the watermark that the client must pass on next, for use in error messages.

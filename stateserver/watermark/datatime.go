@@ -14,6 +14,8 @@ type dataTime struct {
 	last  time.Time
 	// See Least.HoldAtEnds.
 	holdsAtEnds bool
+	// `slowest` is the input that kept data time behind the watermark at the last move, or -1.
+	slowest int
 }
 
 // pauseParts limits how much one gap between deliveries adds to dataTime.busy: at most 1/pauseParts of maxIdleLag.
@@ -28,6 +30,7 @@ func (d *dataTime) delivered(input int, now time.Time) {
 
 // move advances data time as far as the inputs and the watermark allow.
 func (d *dataTime) move(l *Least) {
+	d.slowest = -1
 	if l.now.Time == End {
 		least, _ := l.endedAt()
 		d.at = max(d.at, min(least, l.drainedAt(Mark.DataTime)))
@@ -48,7 +51,10 @@ func (d *dataTime) move(l *Least) {
 		case m.Idle && d.busy-d.heard[i] >= d.maxIdleLag && newest != None:
 			shown = max(shown, minus(newest, d.maxIdleLag.Milliseconds()))
 		}
-		least, held = min(least, shown), true
+		if shown < least {
+			least, d.slowest = shown, i
+		}
+		held = true
 	}
 	if d.holdsAtEnds {
 		least = min(least, l.joinsEndedAt())
@@ -56,4 +62,12 @@ func (d *dataTime) move(l *Least) {
 	if held {
 		d.at = max(d.at, min(least, l.drainedAt(Mark.JoinDataTime)))
 	}
+}
+
+// DataTimeHeldBackBy returns the input that keeps data time behind the watermark, or -1.
+func (l *Least) DataTimeHeldBackBy() int {
+	if l.data == nil || l.data.at >= l.now.Time {
+		return -1
+	}
+	return l.data.slowest
 }

@@ -139,7 +139,7 @@ func TestDataTime_StaysWhereADrainFindsIt(t *testing.T) {
 // Rule U9.
 func TestDataTime_CatchesUpInStrictTime(t *testing.T) {
 	s := NewSource(Strategy{Idle: 1 << 62, Strict: true}, Mark{Time: 9000}.WithDataTime(1000))
-	s.Restore(1001, noon)
+	s.Restore(1001, None, noon)
 	wantTimes(t, "at the start", s.Mark(noon), 9000, 1000)
 	s.told(0, 5001, true, noon)
 	wantTimes(t, "behind the watermark", s.Mark(noon), 9000, 5000)
@@ -161,7 +161,7 @@ func TestSource_HoldsTimeUntilAListingIsRead(t *testing.T) {
 	wantTimes(t, "in the listing", s.Mark(noon), None, None)
 
 	restored := NewSource(watching(), Start)
-	restored.Restore(s.Newest(0), noon)
+	restored.Restore(s.Newest(0), None, noon)
 	wantTimes(t, "after a restart", restored.Mark(noon), None, None)
 	restored.told(0, ms(noon)-60_000, true, noon)
 	wantTimes(t, "after the listing", restored.Mark(noon), ms(noon)-5001, ms(noon)-5001)
@@ -194,12 +194,33 @@ func TestDataTime_ARecordAheadOfTheClockCountsWhenItWasRead(t *testing.T) {
 
 func TestDataTime_AStragglerAfterTheRestoreOfAnOldCheckpoint(t *testing.T) {
 	s, today := NewSource(byDefault, Mark{Time: ms(noon) + 60_000}.WithDataTime(ms(noon)-5001)), noon.AddDate(0, 0, 1)
-	s.Restore(ms(noon), today)
-	s.Restore(ms(noon), today)
+	s.Restore(ms(noon), None, today)
+	s.Restore(ms(noon), None, today)
 	s.told(0, ms(today), true, today)
 	s.told(1, None, true, today)
 	if got := s.pass(today, time.Minute).DataTime(); got != ms(noon)-5001 {
 		t.Errorf("data time is %d, although the second split has shown nothing newer", got)
+	}
+}
+
+// The second split has had its last record before the restart. Its timestamp was ahead of the clock, so it counts only up to noon.
+func TestDataTime_ASplitKeepsItsTimeInARestart(t *testing.T) {
+	s, later := sourceWith(byDefault, 2), noon.Add(time.Hour)
+	s.told(0, ms(noon)-100_000, true, noon)
+	s.Told(1, Progress{Newest: ms(noon) + 600_000, Shown: ms(noon), AtEnd: true}, noon)
+	restored := NewSource(byDefault, s.Mark(noon))
+	for i := range 2 {
+		restored.Restore(s.Newest(i), s.Shown(i), later)
+		restored.told(i, None, true, later)
+	}
+	for _, c := range []struct{ first, want int64 }{{ms(noon) - 50_000, ms(noon) - 55_001}, {ms(noon) + 50_000, ms(noon) - 5001}} {
+		restored.told(0, c.first, true, later)
+		if got := restored.Mark(later).DataTime(); got != c.want {
+			t.Errorf("with the first split at %d data time is %d, want %d", c.first, got, c.want)
+		}
+	}
+	if by := restored.DataTimeHeldBackBy(); by != 1 {
+		t.Errorf("data time is held back by split %d, want 1", by)
 	}
 }
 

@@ -76,9 +76,9 @@ func (s *Source) Add() {
 }
 
 // Restore adds a split from the restored snapshot. `newest` is the split's highest timestamp in that snapshot, or None if the split
-// had no record. Until the split delivers records again, the split holds data time at the restored value, unless
-// `newest` is known to be its data time.
-func (s *Source) Restore(newest int64, now time.Time) {
+// had no record. `shown` is the result of Shown then. If that is None, as in a snapshot of release 0.5.0, the split holds data time at
+// the restored value until it delivers records again, unless `newest` is known to be its data time.
+func (s *Source) Restore(newest, shown int64, now time.Time) {
 	s.Add()
 	if newest == None || !s.strategy.Strict && newest > now.Add(mostAhead).UnixMilli() {
 		return
@@ -86,7 +86,7 @@ func (s *Source) Restore(newest int64, now time.Time) {
 	x := &s.splits[len(s.splits)-1]
 	x.read = newest
 	if !s.strategy.Lists { // with listings, the snapshot may have been taken in the middle of one
-		x.newest, x.shown = newest, None+1
+		x.newest, x.shown = newest, max(shown, None+1)
 		if s.strategy.OnlyDataTime && newest <= now.UnixMilli() {
 			x.shown = newest
 		}
@@ -98,6 +98,9 @@ func (s *Source) Splits() int { return len(s.splits) }
 
 // Newest returns the highest timestamp of a split, or None if no record was processed.
 func (s *Source) Newest(i int) int64 { return s.splits[i].read }
+
+// Shown is like Newest, except that a timestamp that was ahead of the clock is replaced by the moment when its record was read.
+func (s *Source) Shown(i int) int64 { return s.splits[i].shown }
 
 // Progress is how far a split has been read.
 type Progress struct {
@@ -233,6 +236,9 @@ func (s Strategy) latest(now time.Time) int64 {
 
 // HeldBackBy returns the split that held back the watermark at the last call of Mark, or -1.
 func (s *Source) HeldBackBy() int { return s.least.HeldBackBy() }
+
+// DataTimeHeldBackBy is like HeldBackBy for data time. It returns -1 unless data time is behind the watermark.
+func (s *Source) DataTimeHeldBackBy() int { return s.least.DataTimeHeldBackBy() }
 
 // Next returns how soon the mark may change without any new progress, or 0 if the mark will not change.
 func (s *Source) Next(now time.Time) (wait time.Duration) {

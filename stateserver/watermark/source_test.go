@@ -111,7 +111,7 @@ func TestSource_NowAndThen(t *testing.T) {
 
 func TestSource_NeverQuiet(t *testing.T) {
 	s := NewSource(Strategy{Idle: time.Second}, Start)
-	s.Restore(ms(noon)-1000, noon)
+	s.Restore(ms(noon)-1000, None, noon)
 	s.told(0, None, true, noon)
 	s.wants(t, noon.Add(time.Hour), Mark{Time: ms(noon) - 1001, Idle: true})
 	if next := s.Next(noon.Add(time.Hour)); next != 0 {
@@ -128,7 +128,7 @@ func TestSource_WithoutSplitsHoldsNothingBack(t *testing.T) {
 
 func TestSource_ContinuesWhereItWas(t *testing.T) {
 	s := NewSource(strategy, Mark{Time: ms(noon) - 1000})
-	s.Restore(ms(noon), noon)
+	s.Restore(ms(noon), None, noon)
 	s.wants(t, noon, Mark{Time: ms(noon) - 1000})
 }
 

@@ -153,7 +153,7 @@ func NewLeast(from int64, inputs int) *Least {
 // KeepDataTime starts tracking data time separately from the watermark, beginning at the time `from`. A silent input holds back
 // data time for maxIdleLag.
 func (l *Least) KeepDataTime(from int64, maxIdleLag time.Duration) {
-	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs))}
+	l.data = &dataTime{at: from, maxIdleLag: maxIdleLag, heard: make([]time.Duration, len(l.inputs)), slowest: -1}
 }
 
 // HoldAtEnds makes a stream that has ended hold data time, because a next run continues that stream (rule U10). Call it after

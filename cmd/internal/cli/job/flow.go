@@ -88,10 +88,25 @@ func eventTime(g jobview.Graph, now time.Time) string {
 	if t.HeldBackBy != "" {
 		text += ", held back by " + g.Cause(t.HeldBackBy)
 	}
-	if data := t.DataTime; data != nil && *data > math.MinInt64/2 && *data < *t.Watermark {
-		text += "; windows that end after " + render.Time(*data) + " can still be revised"
+	return text + revisable(g, t)
+}
+
+// `revisable` says which windows can still change, and the input for which they wait. It returns "" unless data time lags.
+func revisable(g jobview.Graph, t jobview.Time) string {
+	if t.DataTime == nil || *t.DataTime >= *t.Watermark {
+		return ""
 	}
-	return text
+	until := ""
+	if t.DataTimeHeldBackBy != "" {
+		until = ", until " + g.DataTimeCause(t.DataTimeHeldBackBy) + " has newer records"
+	}
+	switch {
+	case *t.DataTime > math.MinInt64/2:
+		return "; windows that end after " + render.Time(*t.DataTime) + " can still be revised" + until
+	case until != "":
+		return "; all windows can still be revised" + until
+	}
+	return ""
 }
 
 // hotKeyView is a key that occurs in many of a subtask's records. A long key is truncated.
