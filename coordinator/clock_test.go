@@ -41,6 +41,14 @@ func TestClock_RulesIgnoreTheClocksOfHosts(t *testing.T) {
 			s.Defaults, s.RecordErrorAction = "0.3.0", holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP
 		}, failAtRecord, func(j jobState) bool { return len(j.Vertices[0].Subtasks[0].FailedRecords) > 0 }, true},
 		"hosts keep dying": {func(*holdfastv1.JobSpec) {}, loseHost, suspended, false},
+		"failure-rate": {func(s *holdfastv1.JobSpec) {
+			s.RestartStrategy = failureRate(&holdfastv1.FailureRate{MaxFailuresPerInterval: 2, FailureRateIntervalMs: 60_000, DelayMs: 1})
+		}, fail, hasStatus(holdfastv1.JobStatus_JOB_STATUS_FAILED), false},
+		"exponential-delay is reset": {func(s *holdfastv1.JobSpec) {
+			s.RestartStrategy = &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_ExponentialDelay{ExponentialDelay: &holdfastv1.ExponentialDelay{
+				InitialBackoffMs: 1, MaxBackoffMs: 100, BackoffMultiplier: 2, ResetBackoffThresholdMs: 60_000,
+			}}}
+		}, fail, func(j jobState) bool { return j.Restart.Attempts == 1 }, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			for _, c := range []struct {

@@ -387,9 +387,11 @@ func (m *Machine) failAll(index uint64, j jobState, e *holdfastv1.Error, class h
 
 // `restart` applies the restart strategy after a failure: the job either waits for its restart delay or fails.
 func (m *Machine) restart(index uint64, j jobState, e *holdfastv1.Error, at failedAt) {
+	timeMs := at.nowMs
+	at.nowMs = m.clock(timeMs)
 	delay, ok := nextRestart(j, at)
 	if !ok {
-		m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_FAILED, e, at.nowMs)
+		m.endJob(index, j, holdfastv1.JobStatus_JOB_STATUS_FAILED, e, timeMs)
 		return
 	}
 	j.Restart.NotBeforeMs = at.nowMs + int64(delay)
