@@ -81,7 +81,7 @@ func TestResults_AWaitingJoinWaitsThroughAnother(t *testing.T) {
 }
 
 // stopWhileWaiting stops a job whose only value waits for the row "newest". It returns the job's program and savepoint.
-func stopWhileWaiting(t *testing.T) (p *timed, join version, savepoint string) {
+func stopWhileWaiting(t *testing.T, drain bool) (p *timed, join version, savepoint string) {
 	p = newTimed(t, 1, strategy())
 	p.topic("rates")
 	join = func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
@@ -99,15 +99,20 @@ func stopWhileWaiting(t *testing.T) (p *timed, join version, savepoint string) {
 		}
 		return nil
 	})
-	savepoint = p.c.StopWithSavepoint(p.job, p.c.CheckpointDir("savepoints"), false)
+	savepoint = p.c.StopWithSavepoint(p.job, p.c.CheckpointDir("savepoints"), drain)
 	<-ended
 	return p, join, savepoint
 }
 
 func TestResults_AWaitingJoinContinuesFromASavepoint(t *testing.T) {
-	p, join, savepoint := stopWhileWaiting(t)
+	p, join, savepoint := stopWhileWaiting(t, false)
 	t.Setenv("HOLDFAST_EXECUTION_STATE_RECOVERY_PATH", savepoint)
 	p.job = ""
 	p.deploy(2, join)
+	p.expect("1:newest")
+}
+
+func TestResults_AWaitingJoinReadsItsTableBeforeADrain(t *testing.T) {
+	p, _, _ := stopWhileWaiting(t, true)
 	p.expect("1:newest")
 }

@@ -124,7 +124,7 @@ func (bs *barriers) follow(v coordinator.SubtaskView) {
 	if h.edges != nil {
 		h.edges.port.Decided(max(bs.aborted, bs.completed))
 	}
-	if v.Pending != nil && v.Pending.ID > bs.newest.checkpoint {
+	if v.Pending != nil && v.Pending.ID > bs.newest.checkpoint && !h.time.delaysDrain(v.Pending) {
 		bs.offer(v.Pending)
 	}
 }

@@ -1,6 +1,10 @@
 package stream
 
 import (
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
@@ -11,7 +15,13 @@ type coverage struct {
 	asked, answered uint64
 	// `covered` is the newest completed checkpoint that was answered, or 0.
 	covered uint64
+	// The barrier of the checkpoint `drain` waits until that checkpoint is answered, but not beyond drainsBy.
+	drain    uint64
+	drainsBy time.Time
 }
+
+// drainPatience is how long a drain waits for the table of a join.
+const drainPatience = 30 * time.Second
 
 // newCoverage returns nil unless a join waits for the source.
 func newCoverage(f facts) *coverage {
@@ -26,7 +36,10 @@ func (c *coverage) answer(checkpoint uint64) {
 	if checkpoint <= c.answered || checkpoint > c.asked {
 		return
 	}
-	c.answered, c.covered = checkpoint, checkpoint
+	c.answered = checkpoint
+	if checkpoint != c.drain { // that one was asked before it completed
+		c.covered = checkpoint
+	}
 }
 
 // `question` returns the value of Watermark.time_at_end_ms, or watermark.None.
@@ -55,4 +68,32 @@ func (t *heldTime) askCoverage(checkpoint uint64) {
 		t.coverage.answer(checkpoint)
 	}
 	t.tell()
+}
+
+// takeCoverage handles the source's answer to askCoverage.
+func (t *heldTime) takeCoverage(checkpoint uint64) {
+	t.coverage.answer(checkpoint)
+	if t.coverage.drain != 0 {
+		t.x.poke()
+	}
+}
+
+// delaysDrain reports whether the barrier of a pending checkpoint must wait. A table is read to its present end before a drain, because
+// no later checkpoint would cover the last values.
+func (t *heldTime) delaysDrain(p *coordinator.PendingView) bool {
+	if t == nil || t.coverage == nil || p.Then != holdfastv1.BarrierThen_BARRIER_THEN_DRAIN || t.last {
+		return false
+	}
+	c := t.coverage
+	if c.drain != p.ID {
+		c.drain, c.drainsBy = p.ID, time.Now().Add(drainPatience)
+		time.AfterFunc(drainPatience, t.x.poke)
+		t.askCoverage(p.ID)
+	}
+	return c.answered < p.ID && time.Now().Before(c.drainsBy)
+}
+
+// onlyCovers reports whether a message is nothing but an answer to askCoverage. Each checkpoint causes one, so it is no sign of work.
+func (t *heldTime) onlyCovers(f *holdfastv1.SourceTimes) bool {
+	return t != nil && t.coverage != nil && f != nil && len(f.Splits) == 0 && !f.Last && !f.SplitsAdded
 }

@@ -192,7 +192,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 		t.source.Reached(min(*f.TimeAtEndMs, watermark.End-1))
 	}
 	if f.TimeAtEndMs != nil && t.coverage != nil {
-		t.coverage.answer(uint64(*f.TimeAtEndMs))
+		t.takeCoverage(uint64(*f.TimeAtEndMs))
 	}
 	if f.MinTimestampMs != nil {
 		t.checkReopened(*f.MinTimestampMs, false)

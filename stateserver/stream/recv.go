@@ -49,7 +49,7 @@ func (x *session) recv(stream holdfastv1.OperatorService_RunServer) {
 
 // handle validates and dispatches one message. The caller holds mu.
 func (x *session) handle(m *holdfastv1.OperatorMessage) {
-	if showsWork(m) {
+	if showsWork(m) && !x.hold.time.onlyCovers(m.GetSourceTimes()) {
 		x.noteWork()
 	}
 	switch f := m.GetMessage().(type) {
