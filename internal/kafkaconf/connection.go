@@ -36,6 +36,8 @@ type Connection struct {
 	RequestTimeout time.Duration
 	// Token supplies the tokens for OAUTHBEARER, if the program provides its own tokens.
 	Token func(context.Context) (Token, error)
+	// Dial opens connections, below TLS. If Dial is nil, the client uses its own dialer.
+	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 	// ReadFile reads the files that properties name. If ReadFile is nil, properties must not name files.
 	ReadFile func(name string) ([]byte, error)
 }

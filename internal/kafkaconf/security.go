@@ -43,8 +43,8 @@ func (c *Connection) security() ([]kgo.Opt, error) {
 		}
 	}
 	switch {
-	case c.family != "any" && c.family != "":
-		opts = append(opts, kgo.Dialer(c.dialFamily(secure)))
+	case c.Dial != nil, c.family != "any" && c.family != "":
+		opts = append(opts, kgo.Dialer(c.dialer(secure)))
 	case secure != nil:
 		opts = append(opts, kgo.DialTLSConfig(secure))
 	}
@@ -58,15 +58,36 @@ func (c *Connection) security() ([]kgo.Opt, error) {
 	return opts, nil
 }
 
-// dialFamily returns a dial function that connects only to addresses of the family in broker.address.family.
-func (c *Connection) dialFamily(secure *tls.Config) func(context.Context, string, string) (net.Conn, error) {
-	dialer, network := &net.Dialer{Timeout: c.dialTimeout()}, "tcp"+strings.TrimPrefix(c.family, "v")
-	return func(ctx context.Context, _, host string) (net.Conn, error) {
-		if secure == nil {
-			return dialer.DialContext(ctx, network, host)
-		}
-		return (&tls.Dialer{NetDialer: dialer, Config: secure}).DialContext(ctx, network, host)
+// `dialer` returns a function that connects with c.Dial, and only to addresses of the family in broker.address.family.
+func (c *Connection) dialer(secure *tls.Config) func(context.Context, string, string) (net.Conn, error) {
+	dial, network, timeout := c.Dial, "tcp", c.dialTimeout()
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
 	}
+	if version, limited := strings.CutPrefix(c.family, "v"); limited {
+		network += version
+	}
+	return func(ctx context.Context, _, address string) (net.Conn, error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		conn, err := dial(ctx, network, address)
+		if err != nil || secure == nil {
+			return conn, err
+		}
+		return handshake(ctx, conn, address, secure)
+	}
+}
+
+// handshake secures a connection to a broker. It closes the connection if that fails.
+func handshake(ctx context.Context, conn net.Conn, address string, config *tls.Config) (net.Conn, error) {
+	config = config.Clone()
+	config.ServerName, _, _ = net.SplitHostPort(address) // the dial has accepted the address
+	secured := tls.Client(conn, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		_ = conn.Close() // the handshake's error is the cause
+		return nil, err
+	}
+	return secured, nil
 }
 
 func (c *Connection) tls() (*tls.Config, error) {

@@ -32,7 +32,7 @@ type columnar struct {
 func newColumnar(s *Source, log *slog.Logger) (cluster, error) {
 	properties := maps.Clone(s.properties)
 	delete(properties, engineProperty)
-	opts, f, err := kafkaconf.Consumer(properties, s.token.option)
+	opts, f, err := kafkaconf.Consumer(properties, s.token.option, s.dial.option)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", source.ErrPermanent, err)
 	}

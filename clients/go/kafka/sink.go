@@ -22,6 +22,7 @@ type Sink struct {
 	sizes      *learnedSizes
 	weak       *sync.Once // logs once that the program's acks setting is overridden
 	token      TokenFunc  // nil if the properties say where tokens come from
+	dial       DialFunc   // nil for the engine's own dialer
 }
 
 // NewSink returns a sink that writes to the given topic, unless a record names another topic. The default guarantee is sink.None,

@@ -35,6 +35,7 @@ type Source struct {
 	// source is unbounded.
 	starting, stopping *OffsetsInitializer
 	token              TokenFunc // nil if the properties say where tokens come from
+	dial               DialFunc  // nil for the engine's own dialer
 	onNodes            bool
 	// `format` holds the properties with which the nodes decode records.
 	format map[string]string

@@ -62,7 +62,7 @@ type pending struct {
 func newProducer(s *Sink, more ...kgo.Opt) (*kgo.Client, kafkaconf.Produce, error) {
 	properties := maps.Clone(s.properties)
 	delete(properties, engineProperty)
-	opts, limits, err := kafkaconf.Producer(properties, s.token.option)
+	opts, limits, err := kafkaconf.Producer(properties, s.token.option, s.dial.option)
 	if err != nil {
 		return nil, limits, fmt.Errorf("%w: %w", sink.ErrPermanent, err)
 	}
