@@ -27,6 +27,8 @@ type leader struct {
 	applied func()
 	// incarnations are those of the processes that report.
 	incarnations map[string]string
+	// amend, where it is set, changes each report.
+	amend func(*internalv1.ReportStreamsRequest)
 }
 
 func newLeader(t testing.TB) *leader {
@@ -48,7 +50,11 @@ func (l *leader) pass(d time.Duration) {
 		l.now = l.now.Add(100 * time.Millisecond)
 		for node, streams := range l.streams {
 			if !l.silent[node] {
-				l.d.Observe(l.now, &internalv1.ReportStreamsRequest{NodeId: node, Incarnation: l.incarnations[node], Streams: streams, ExitedProcessIds: l.exited, StoppedSessionIds: l.stopped, InHand: l.inHand, Draining: node == l.draining})
+				r := &internalv1.ReportStreamsRequest{NodeId: node, Incarnation: l.incarnations[node], Streams: streams, ExitedProcessIds: l.exited, StoppedSessionIds: l.stopped, InHand: l.inHand, Draining: node == l.draining}
+				if l.amend != nil {
+					l.amend(r)
+				}
+				l.d.Observe(l.now, r)
 			}
 		}
 		for i := 0; ; i++ {

@@ -57,7 +57,7 @@ func (m *Machine) endRegion(index uint64, ref SubtaskRef) {
 // delivered all of the subtask's output to the other subtasks.
 func (m *Machine) endRegionsOf(index uint64, node string, timeMs int64, why *holdfastv1.Error) {
 	for _, j := range m.jobs {
-		if !Assignable(j.Status) || !slices.ContainsFunc(j.Vertices, func(v vertexState) bool { return v.Region != 0 }) {
+		if !Assignable(j.Status) || !HasRegions(j) {
 			continue
 		}
 		done := FinishedForGood(j)

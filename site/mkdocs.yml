@@ -152,6 +152,7 @@ nav:
       - docs/internals/exactly-once.md
       - docs/internals/exchange.md
       - docs/internals/timing.md
+      - docs/internals/failover.md
       - docs/internals/simple-mode.md
       - docs/internals/protocol.md
       - docs/internals/model/README.md

@@ -86,6 +86,7 @@ func (d *Driver) forgetNodes(now time.Time, view *coordinator.View) {
 	for id, r := range d.reports {
 		if view.NodeRecord(id) == nil && now.Sub(r.at) >= d.cfg.SessionTimeout {
 			delete(d.reports, id)
+			delete(d.silence.ports, id)
 			delete(d.spread.looked, id)
 			delete(d.spread.excess, id)
 		}
@@ -185,7 +186,8 @@ func (d *Driver) allBack(now time.Time, view *coordinator.View, job string) bool
 func (d *Driver) agentNamed(now time.Time, view *coordinator.View, was beside) *internalv1.Node {
 	i := slices.IndexFunc(view.NodeRecords(), func(n *internalv1.Node) bool {
 		r := d.reports[n.NodeId]
-		return n.Agent && n.Name == was.name && n.ClientAddress != "" && d.fresh(now, n.NodeId) && r.at.After(was.left) && r.incarnation == n.Incarnation && !r.draining
+		return n.Agent && n.Name == was.name && n.ClientAddress != "" && d.fresh(now, n.NodeId) && r.at.After(was.left) && r.incarnation == n.Incarnation && !r.draining &&
+			!d.isSick(n.NodeId)
 	})
 	if i < 0 {
 		return nil

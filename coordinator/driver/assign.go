@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -91,9 +92,17 @@ func (d *Driver) restartDue(now time.Time, j *internalv1.Job, t *jobTimers) bool
 		t.notBefore = j.Restart.NotBeforeMs
 		wait := t.notBefore - j.Restart.LastFailureMs
 		t.restartAt = now.Add(time.Duration(max(wait, 0)) * time.Millisecond)
+		t.failedAt = now
+	}
+	if t.repairedAt.After(t.failedAt.Add(-repairCovers)) && now.Sub(t.failedAt) >= leastBackoff && jobspec.HasDefaultRestarts(j.Spec) {
+		return true
 	}
 	return !now.Before(t.restartAt)
 }
+
+// A repair cuts the default back-off short, to leastBackoff. It also covers a failure within repairCovers, since that attempt may have met
+// the outage.
+const leastBackoff, repairCovers = time.Second, 5 * time.Second
 
 // maxTargets limits the subtasks in one Assign, so that the Assign always fits into a command. A whole region fits into one Assign.
 const maxTargets = coordinator.MaxRegion

@@ -167,6 +167,7 @@ func (d *Driver) DescribeFlow(now time.Time, view *coordinator.View, to *holdfas
 	if j == nil || coordinator.Ended(j.Status) {
 		return
 	}
+	to.Summary.Problem = d.problemOf(now, j)
 	flowOf := d.flows(now, j)
 	to.Totals = coordinator.CurrentTotals(j, func(st *internalv1.Subtask) []*holdfastv1.OperatorTotals { return flowOf(st).GetTotals() })
 	coordinator.SumLosses(to.Summary, to.Totals)

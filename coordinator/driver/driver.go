@@ -63,6 +63,11 @@ type Driver struct {
 	quotasAt time.Time             // the time of the next quota check
 	agents   agentWatch
 	spread   spread
+	silence  silenceWatch
+	doubts   map[doubtKey]doubt
+	// `tries` is keyed by sink id, and sinkFailures by node.
+	tries        map[string]*sinkTries
+	sinkFailures map[string]sinkFailure
 
 	processes knownProcesses
 	lags      lags
@@ -70,7 +75,7 @@ type Driver struct {
 
 // `some` records which rare kinds of entries occur in any report, so that a step need not search for those kinds once for every
 // job.
-type some struct{ exited, full, atEnd, draining bool }
+type some struct{ exited, full, atEnd, draining, failing bool }
 
 type report struct {
 	at          time.Time
@@ -86,6 +91,10 @@ type report struct {
 	stopped     []string                            // sessions that the client itself closed
 	lately      []string                            // slots that recently had a stream on this agent
 	memory      *internalv1.MemoryWarning           // nil: there is enough
+	// failoverTimeout is 0 for a node of an older release.
+	failoverTimeout time.Duration
+	probes          []*internalv1.ProbeResult
+	problems        []*holdfastv1.NodeProblem
 }
 
 // jobTimers holds the timers of one job. They run on the leader's monotonic clock, so that a jump of the wall clock does not affect
@@ -98,7 +107,9 @@ type jobTimers struct {
 	completed    uint64    // the newest completed checkpoint that this leader saw
 	completedAt  time.Time // and when it first saw it
 	notBefore    int64     // the wall time in the log that corresponds to restartAt
+	failedAt     time.Time // when this leader saw that failure
 	restartAt    time.Time // zero: at once
+	repairedAt   time.Time // when a resource of the job last worked again, or the job left a node for it
 	yieldAfter   uint64    // after this checkpoint, periodic ones wait for a requested one
 	yieldSince   time.Time // zero while that checkpoint is still pending
 	endBegin     time.Time // when a checkpoint began early for the end of the input
@@ -119,6 +130,8 @@ func New(cfg Config, now time.Time) *Driver {
 	return &Driver{
 		cfg: cfg, since: now, reports: map[string]report{}, missing: map[string]time.Time{}, lags: lags{},
 		jobs: map[string]*jobTimers{}, there: map[string]*presence{}, agents: agentWatch{beside: map[string]beside{}, back: map[string]time.Time{}}, spread: spread{asked: map[string]asked{}, looked: map[string]time.Time{}, excess: map[string]int{}},
+		silence: silenceWatch{ports: map[string]port{}, successors: map[string]successor{}},
+		doubts:  map[doubtKey]doubt{}, tries: map[string]*sinkTries{}, sinkFailures: map[string]sinkFailure{},
 	}
 }
 
@@ -142,17 +155,22 @@ func (d *Driver) Observe(now time.Time, r *internalv1.ReportStreamsRequest) {
 	keepFlows(d.reports[r.NodeId], r.Streams)
 	d.processes.note(r.Streams)
 	d.lags.note(r.Lags)
+	d.noteSuccessors(now, r)
+	d.noteProbes(now, r)
+	delete(d.silence.ports, r.NodeId)
 	_, heard := d.reports[r.NodeId]
 	d.reports[r.NodeId] = report{
 		inHand: inHand,
 		at:     now, incarnation: r.Incarnation, streams: r.Streams, bySession: bySession, byJob: byJob, draining: r.Draining, atEnd: atEnd,
 		exited: r.ExitedProcessIds, stopped: r.StoppedSessionIds, full: r.FullOutputJobIds, lately: r.LatelyInstanceIds, memory: r.MemoryWarning,
+		failoverTimeout: time.Duration(r.FailoverTimeoutMs) * time.Millisecond, probes: r.Probes, problems: r.Problems,
 	}
 	d.noteReleases(now, r.Streams, !heard)
 	d.some, d.lookAt = some{}, time.Time{}
 	for _, x := range d.reports {
 		d.some.exited, d.some.full, d.some.atEnd = d.some.exited || len(x.exited) > 0, d.some.full || len(x.full) > 0, d.some.atEnd || x.atEnd
 		d.some.draining = d.some.draining || x.draining
+		d.some.failing = d.some.failing || slices.ContainsFunc(x.probes, (*internalv1.ProbeResult).GetFailing)
 	}
 }
 
@@ -163,6 +181,7 @@ func (d *Driver) StandbySlots(now time.Time, view *coordinator.View, jobID strin
 
 // Step returns the commands that are due. The caller proposes the commands, waits for the results, and calls Step again.
 func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Command {
+	d.noteStep(now, view)
 	var out []*internalv1.Command
 	out = append(out, d.generations(now, view)...)
 	live, look := 0, !now.Before(d.lookAt)
@@ -218,6 +237,8 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 		out = append(out, d.dropExpired(now, view)...)
 		out = append(out, d.enforceQuotas(now, view)...)
 		d.forgetNodes(now, view)
+		d.forgetSuccessors(now)
+		d.forgetTries(now, view)
 	}
 	d.forget(view, live)
 	return out

@@ -102,8 +102,9 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 			why = fmt.Sprintf("its host %s is silent, and its process has connected to another node", st.NodeId)
 		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING:
 			why = d.lost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st})
-		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && v.Region != 0 && d.silent(now, st.NodeId) && !coordinator.FinishedForGood(j)(v, st):
-			why = fmt.Sprintf("nothing was heard for the session timeout of %s from the host %s, where the subtask has finished; some of its output may not have been sent", d.cfg.SessionTimeout, st.NodeId)
+		case st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED && v.Region != 0 && d.hostLost(now, coordinator.SubtaskRef{Job: j, Vertex: v, Subtask: st}) != "" &&
+			!coordinator.FinishedForGood(j)(v, st):
+			why = fmt.Sprintf("the host %s, where the subtask has finished, is silent; some of its output may not have been sent", st.NodeId)
 		}
 		if why == "" || waits[st.ProcessId] {
 			return
@@ -116,7 +117,7 @@ func (d *Driver) findLost(now time.Time, j *internalv1.Job) []*internalv1.Comman
 		} else if d.fresh(now, st.NodeId) && !d.isBack(now, j, st) {
 			lose.Died, lose.InHand = true, d.inHand(st).GetRecord()
 		}
-		lose.HostSilent = !d.fresh(now, st.NodeId) && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && lose.Error.Metadata["stopped"] == "" && !d.exited(st.ProcessId)
+		lose.HostSilent = d.hostDied(now, st.NodeId) && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && lose.Error.Metadata["stopped"] == "" && !d.exited(st.ProcessId)
 		if first := regions[v.Region]; first != nil {
 			first.Others = append(first.Others, &internalv1.LostSubtask{SubtaskId: st.Id, FencingToken: st.FencingToken, Died: lose.Died, InHand: lose.InHand})
 			return
@@ -147,11 +148,12 @@ func (d *Driver) seemsDown(now time.Time, node string, silence time.Duration) bo
 	return d.unheard(now, node) > silence
 }
 
-// expireDeserted makes a host's report stale after half the usual silence, if one of its slots has since connected to another node.
+// expireDeserted makes a host's report stale after half the usual silence, if its process has ended or one of its slots has since
+// connected to another node.
 func (d *Driver) expireDeserted(now time.Time) {
 	for node, r := range d.reports {
 		hasLeft := func(s *internalv1.OperatorStream) bool { return d.reportedAfter(r.at, s) }
-		if d.fresh(now, node) && now.Sub(r.at) > d.cfg.NodeSilence/2 && slices.ContainsFunc(r.streams, hasLeft) {
+		if d.fresh(now, node) && now.Sub(r.at) > d.cfg.NodeSilence/2 && (d.silence.ports[node] == closed || slices.ContainsFunc(r.streams, hasLeft)) {
 			r.at = r.at.Add(-d.cfg.NodeSilence / 2)
 			d.reports[node] = r
 		}
@@ -188,6 +190,9 @@ func (d *Driver) findBack(now time.Time, j *internalv1.Job) []*internalv1.Comman
 		if st.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING || st.GivenUp || st.SessionId == "" || d.exited(st.ProcessId) || !d.reported(now, st) {
 			return
 		}
+		if d.isAbandoned(now, st.NodeId, st.SessionId) {
+			return
+		}
 		out = append(out, &internalv1.Command{Command: &internalv1.Command_ResumeSubtask{ResumeSubtask: &internalv1.ResumeSubtask{
 			SubtaskId: st.Id, Attempt: st.Attempt, ExpectedToken: st.FencingToken,
 			InstanceId: st.InstanceId, NodeId: st.NodeId, SessionId: st.SessionId,
@@ -209,15 +214,15 @@ func (d *Driver) lost(now time.Time, ref coordinator.SubtaskRef) string {
 	if seen := fresh && r.bySession[st.SessionId] != nil; d.exited(st.ProcessId) && (!seen || !coordinator.ReportsRecords(st)) {
 		return "the operator process exited"
 	}
+	if fresh && d.isAbandoned(now, st.NodeId, st.SessionId) && !coordinator.Resumable(ref) {
+		return fmt.Sprintf("its process has lost its connection to the host %s, and has connected to another node", st.NodeId)
+	}
 	if fresh && r.bySession[st.SessionId] != nil {
 		delete(d.missing, st.SessionId)
 		return ""
 	}
 	if !fresh {
-		if d.silent(now, st.NodeId) {
-			return fmt.Sprintf("nothing was heard from its host %s for the session timeout of %s", st.NodeId, d.cfg.SessionTimeout)
-		}
-		return ""
+		return d.hostLost(now, ref)
 	}
 	first, seen := d.missing[st.SessionId]
 	if !seen {

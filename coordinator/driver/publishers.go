@@ -9,7 +9,7 @@ import (
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
-// assignPublishers proposes a publishing node for each sink that has none, including the sinks of ended jobs. It prefers the
+// assignPublishers proposes a publishing node for each sink that has none or a sick one, including the sinks of ended jobs. It prefers the
 // subtask's host, which has the files locally, and otherwise the node with the fewest sinks.
 func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	var nodes []*internalv1.Node
@@ -20,7 +20,11 @@ func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []
 	for _, j := range view.JobRecords() {
 		var targets []*internalv1.PublisherTarget
 		for _, s := range j.Sinks {
-			if !coordinator.Publishes(j, s) || d.hasPublisher(now, view, s) {
+			if !coordinator.Publishes(j, s) {
+				continue
+			}
+			alive := d.hasPublisher(now, view, s)
+			if alive && !d.shouldLeave(now, view, j, s) {
 				continue
 			}
 			if nodes == nil {
@@ -29,7 +33,14 @@ func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []
 				}
 				load = publisherLoad(view)
 			}
-			n := choosePublisher(nodes, load, hostOf(j, s))
+			able := d.ablePublishers(now, nodes, j, s)
+			if len(able) == 0 && alive {
+				continue
+			}
+			if len(able) == 0 {
+				able = nodes
+			}
+			n := choosePublisher(able, load, hostOf(j, s))
 			load[n.NodeId]++
 			targets = append(targets, &internalv1.PublisherTarget{SinkId: s.Id, ExpectedToken: s.Token, NodeId: n.NodeId, Incarnation: n.Incarnation})
 		}
@@ -49,7 +60,7 @@ const publisherSilence = 2 * time.Second
 // connection, since the next publisher fences this one.
 func (d *Driver) hasPublisher(now time.Time, view *coordinator.View, s *internalv1.Sink) bool {
 	n := view.NodeRecord(s.NodeId)
-	return n != nil && n.Incarnation == s.Incarnation && !d.seemsDown(now, s.NodeId, min(publisherSilence, d.cfg.SessionTimeout))
+	return n != nil && n.Incarnation == s.Incarnation && !d.isDown(now, s.NodeId) && !d.seemsDown(now, s.NodeId, min(publisherSilence, d.cfg.SessionTimeout))
 }
 
 // publisherNodes lists the registered nodes that have reported recently, sorted by id.

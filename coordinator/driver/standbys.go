@@ -30,7 +30,7 @@ func (d *Driver) standbys(now time.Time, view *coordinator.View, jobID string) [
 		}
 		for _, s := range r.byJob[jobID] {
 			_, busy := view.HeldBy(s.SessionId)
-			if !busy && !running[s.InstanceId] && !d.exited(s.ProcessId) {
+			if !busy && !running[s.InstanceId] && !d.exited(s.ProcessId) && !d.isAbandoned(now, node, s.SessionId) {
 				out = append(out, standby{node, r.incarnation, s, false})
 			}
 		}

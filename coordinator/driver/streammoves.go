@@ -91,7 +91,7 @@ func hasNode(nodes []*internalv1.Node, id string) bool {
 // move, because a program connects to an agent to keep the program's state on that agent.
 func (d *Driver) settledHosts(now time.Time, view *coordinator.View) []*internalv1.Node {
 	hosts := slices.DeleteFunc(d.publisherNodes(now, view), func(n *internalv1.Node) bool {
-		return n.Agent || d.reports[n.NodeId].draining || n.ClientAddress == ""
+		return n.Agent || d.reports[n.NodeId].draining || n.ClientAddress == "" || d.isSick(n.NodeId)
 	})
 	var names strings.Builder
 	for _, n := range hosts {

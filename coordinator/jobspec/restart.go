@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math"
 
+	"google.golang.org/protobuf/proto"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -40,6 +42,11 @@ func effectiveStrategy(s *holdfastv1.RestartStrategy, checkpoints bool) *holdfas
 		return failureRate(s.GetFailureRate())
 	}
 	return s
+}
+
+// HasDefaultRestarts reports whether a normalized specification has the restart strategy of a job that names none.
+func HasDefaultRestarts(s *holdfastv1.JobSpec) bool {
+	return proto.Equal(s.GetRestartStrategy(), effectiveStrategy(nil, s.GetCheckpoint().GetIntervalMs() > 0))
 }
 
 func fixed(f *holdfastv1.FixedDelay) *holdfastv1.RestartStrategy {

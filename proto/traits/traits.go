@@ -12,6 +12,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
+// ConnectionFailed is a key in the metadata of a sink's problem. It marks a failure to connect or to log in, which another node may not have.
+const ConnectionFailed = "connection_failed"
+
 // OfSource returns the traits of a source. It returns nil if s is nil, or if the nodes have no connector for s. The caller must not
 // modify the result.
 func OfSource(s *holdfastv1.SourceSpec) *holdfastv1.SourceTraits {

@@ -1,0 +1,244 @@
+package coordinator_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
+	"github.com/holdfast-io/holdfast/coordinator/feature"
+	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
+)
+
+// failingOver returns a leader whose job runs on n1, and has a standby on n2.
+func failingOver(t *testing.T, change func(*holdfastv1.JobSpec)) *leader {
+	t.Helper()
+	l := hostLeader(t, change)
+	l.SetVersion(feature.Failover.Version())
+	l.pass(5 * time.Second)
+	return l
+}
+
+func asItIs(*holdfastv1.JobSpec) {}
+
+// leavesAfter silences n1, and returns when its subtask has moved, to within a second.
+func (l *leader) leavesAfter() time.Duration {
+	l.silent["n1"] = true
+	for waited := time.Second; waited < time.Minute; waited += time.Second {
+		l.pass(time.Second)
+		if v, _ := l.M.Subtask(1); v.SessionID != "s1" || v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+			return waited
+		}
+	}
+	return time.Minute
+}
+
+func TestFailover_HowLongASilentHostIsWaitedFor(t *testing.T) {
+	inLog := func(s *holdfastv1.JobSpec) { s.StateBackend = coordinator.CounterSpec("").StateBackend }
+	for name, c := range map[string]struct {
+		spec    func(*holdfastv1.JobSpec)
+		prepare func(*leader)
+		want    time.Duration
+	}{
+		"with checkpoints":             {asItIs, func(*leader) {}, 3 * time.Second},
+		"an attempt that can resume":   {inLog, func(*leader) {}, 6 * time.Second},
+		"the only copy of the state":   {func(s *holdfastv1.JobSpec) { coordinator.WithoutCheckpoints(s) }, func(*leader) {}, 15 * time.Second},
+		"during an upgrade from 0.5.0": {asItIs, func(l *leader) { l.SetVersion(13) }, 15 * time.Second},
+		"a raised session timeout": {asItIs, func(l *leader) {
+			cfg := driver.DefaultConfig()
+			cfg.SessionTimeout = 20 * time.Second
+			l.d = driver.New(cfg, l.now)
+		}, 20 * time.Second},
+		"a node that has stalled before": {asItIs, func(l *leader) {
+			l.amend = func(r *internalv1.ReportStreamsRequest) { r.FailoverTimeoutMs = 12_000 }
+		}, 12 * time.Second},
+	} {
+		l := failingOver(t, c.spec)
+		c.prepare(l)
+		l.pass(time.Second)
+		if got := l.leavesAfter(); got != c.want {
+			t.Errorf("%s: the subtask leaves after %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestFailover_OnlyADeadHostCountsAgainstTheJob(t *testing.T) {
+	for refused, want := range map[bool]time.Duration{true: time.Second, false: 3 * time.Second} {
+		l := failingOver(t, asItIs)
+		l.silent["n1"] = true
+		l.pass(800 * time.Millisecond)
+		if overdue, _ := l.d.Overdue(l.now, l.M.View); !slices.Equal(overdue, []string{"n1"}) {
+			t.Fatalf("the overdue nodes are %v, want n1", overdue)
+		}
+		l.d.Dialed("n1", refused)
+		l.pass(want - 900*time.Millisecond)
+		l.session("s1")
+		l.pass(300 * time.Millisecond)
+		l.session("s2")
+		if counted := l.M.JobRecord("job").LostHosts != nil; counted != refused {
+			t.Errorf("a host that refuses connections: %t, but it counts as lost: %t", refused, counted)
+		}
+	}
+}
+
+func TestFailover_AStalledLeaderSuspectsNobody(t *testing.T) {
+	l := failingOver(t, asItIs)
+	l.now = l.now.Add(10 * time.Second)
+	if got := l.leavesAfter(); got != 4*time.Second {
+		t.Errorf("the subtask leaves %s after the stall, want a whole timeout", got)
+	}
+}
+
+func TestFailover_ASlotLeavesAHostThatStillReportsIt(t *testing.T) {
+	l := failingOver(t, asItIs)
+	l.streams["n2"] = nil
+	l.connect("n2", "passing", "i1", "p1")
+	l.pass(100 * time.Millisecond)
+	l.streams["n2"] = nil
+	l.pass(2 * time.Second)
+	l.session("s1")
+	l.connect("n2", "s3", "i1", "p1")
+	l.pass(time.Second)
+	attempt := l.session("s3").Attempt
+	l.pass(20 * time.Second)
+	if again := l.session("s3").Attempt; again != attempt {
+		t.Errorf("the old stream has ended attempt %d of the new one", attempt)
+	}
+}
+
+// probing plays the probes of some nodes, which report and hear the leader once a second.
+type probing struct {
+	*leader
+	results map[string]*internalv1.ProbeResult
+}
+
+func newProbing(l *leader, nodes ...string) probing {
+	p := probing{l, map[string]*internalv1.ProbeResult{}}
+	for _, node := range nodes {
+		l.streams[node] = slices.Clone(l.streams[node])
+		p.results[node] = &internalv1.ProbeResult{Resource: "tcp://broker:1"}
+	}
+	l.amend = func(r *internalv1.ReportStreamsRequest) {
+		x := p.results[r.NodeId]
+		r.Probes = []*internalv1.ProbeResult{{Resource: x.Resource, Failing: x.Failing, Count: x.Count, AtFault: x.AtFault, JobIds: []string{"job"}, Message: "no route"}}
+	}
+	return p
+}
+
+// round lets every node probe once, and returns those that are at fault afterwards.
+func (p probing) round(failing ...string) (atFault []string) {
+	for node, x := range p.results {
+		if fails := slices.Contains(failing, node); fails != x.Failing {
+			x.Failing, x.Count, x.AtFault = fails, 0, false
+		}
+		x.Count++
+	}
+	p.pass(time.Second)
+	for node, x := range p.results {
+		for _, s := range p.d.Suspects(p.now, p.M.View, node) {
+			if s.Verdict != internalv1.Verdict_VERDICT_UNSPECIFIED {
+				x.AtFault = s.Verdict == internalv1.Verdict_VERDICT_NODE
+			}
+		}
+		if x.AtFault {
+			atFault = append(atFault, node)
+		}
+	}
+	slices.Sort(atFault)
+	return atFault
+}
+
+func TestProbes_OnlyALastingDifferenceBlamesANode(t *testing.T) {
+	for name, c := range map[string]struct {
+		rounds []string
+		want   string
+	}{
+		"one node":                    {[]string{"n1", "n1", "n1"}, "--1"},
+		"an outage begins":            {[]string{"n1", "n1", "n1 n2", "n1 n2", "n1 n2"}, "-----"},
+		"an outage ends":              {[]string{"n1 n2", "n1 n2", "n1 n2", "n1", "n1", ""}, "------"},
+		"a repair":                    {[]string{"n2", "n2", "n2", "n2", ""}, "--22-"},
+		"an outage beside a sick one": {[]string{"n1", "n1", "n1", "n1 n2", "n1", "n1", "n1"}, "--1---1"},
+	} {
+		p, got := newProbing(failingOver(t, asItIs), "n1", "n2"), ""
+		for _, failing := range c.rounds {
+			got += strings.TrimPrefix(append(p.round(strings.Fields(failing)...), "-")[0], "n")
+		}
+		if got != c.want {
+			t.Errorf("%s: the node at fault after each round is %s, want %s", name, got, c.want)
+		}
+	}
+}
+
+func TestProbes_ARepairEndsOnlyTheDefaultBackOff(t *testing.T) {
+	own := func(s *holdfastv1.JobSpec) {
+		delay := &holdfastv1.FixedDelay{Attempts: 100, DelayMs: 60_000}
+		s.RestartStrategy = &holdfastv1.RestartStrategy{Strategy: &holdfastv1.RestartStrategy_FixedDelay{FixedDelay: delay}}
+	}
+	for want, spec := range map[holdfastv1.JobStatus]func(*holdfastv1.JobSpec){
+		holdfastv1.JobStatus_JOB_STATUS_RUNNING: asItIs, holdfastv1.JobStatus_JOB_STATUS_RESTARTING: own,
+	} {
+		p := newProbing(failingOver(t, spec), "n1", "n2")
+		for failures := 0; failures < 12; p.round("n1", "n2") {
+			if v, _ := p.M.Subtask(1); v.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING {
+				failures++
+				p.Must(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
+					SubtaskId: 1, FencingToken: v.Token, TimeMs: p.now.UnixMilli(), Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "no route"),
+				}}})
+			}
+		}
+		p.round()
+		p.Status(want)
+	}
+}
+
+// publishingLeader returns a leader whose job publishes on "node". The node "other" could too.
+func publishingLeader(t *testing.T) *leader {
+	t.Helper()
+	l := newLeader(t)
+	l.Log, _, _ = coordinator.Publishing(t, nil)
+	l.SetVersion(feature.Failover.Version())
+	l.incarnations = map[string]string{"node": "inc", "other": "inc2"}
+	l.streams["node"], l.streams["other"] = nil, nil
+	return l
+}
+
+func (l *leader) sink() *internalv1.Sink { return l.M.JobRecord("job").Sinks[0] }
+
+func TestProbes_ASinkLeavesOnlyASickNode(t *testing.T) {
+	p := newProbing(publishingLeader(t), "node", "other")
+	for range 10 {
+		p.round("node", "other")
+	}
+	d := p.M.Describe("job")
+	p.d.DescribeFlow(p.now, p.M.View, d)
+	if p.sink().NodeId != "node" || d.Summary.Problem != "no route" {
+		t.Fatalf("in an outage, the sink is on %s, and the job's problem is %q", p.sink().NodeId, d.Summary.Problem)
+	}
+	for range 4 {
+		p.round("node")
+	}
+	if p.sink().NodeId != "other" {
+		t.Errorf("the sink stays on the sick node")
+	}
+}
+
+func TestPublishers_EachNodeTriesALoginOnce(t *testing.T) {
+	l := publishingLeader(t)
+	var tried []string
+	for range 4 {
+		tried = append(tried, l.sink().NodeId)
+		l.Must(&internalv1.Command{Command: &internalv1.Command_RecordSink{RecordSink: &internalv1.RecordSink{
+			JobId: "job", SinkId: l.sink().Id, Token: l.sink().Token, What: &internalv1.RecordSink_Problem{
+				Problem: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "wrong password", traits.ConnectionFailed, "true"),
+			},
+		}}})
+		l.pass(4 * time.Second)
+	}
+	if want := []string{"node", "other", "other", "other"}; !slices.Equal(tried, want) || l.sink().Problem == nil {
+		t.Errorf("the publishers are %v, want %v; the problem is %v", tried, want, l.sink().Problem)
+	}
+}
