@@ -17,6 +17,16 @@ groups:
         for: 1m
         annotations:
           summary: Node {{ $labels.instance }} is {{ $value }} log entries behind.
+      - alert: HoldfastNodeSick
+        expr: holdfast_stateserver_node_problems{fault="node"} > 0
+        for: 1m
+        annotations:
+          summary: Node {{ $labels.instance }} cannot use a {{ $labels.resource }}. `holdfast cluster status` has the remedy.
+      - alert: HoldfastServiceDown
+        expr: max by (resource) (holdfast_stateserver_node_problems{fault="service"}) > 0
+        for: 1m
+        annotations:
+          summary: No node can use a {{ $labels.resource }} that a job needs. `holdfast cluster status` names it.
       - alert: HoldfastSlowDisk
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(holdfast_raft_log_write_seconds_bucket[5m]))) > 0.1
         for: 5m

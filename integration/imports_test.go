@@ -103,6 +103,7 @@ var serverRooms = map[string][]string{
 	"exchange":  {"failure", "link", "watermark"},
 	"stream":    {"inspect", "failure", "link", "hosting", "output", "exchange", "watermark", "overdue", "backend", "spool", "storage", "shortcut"},
 	"tracing":   {},
+	"probe":     {},
 	"upstream":  {"connector"},
 	"runner":    {"connector"},
 	"sqlserve":  {"connector"},

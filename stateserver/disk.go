@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/driver"
+	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -26,6 +27,8 @@ const (
 	diskEvery, diskPause = 5 * time.Second, 50 * time.Millisecond
 	// diskWarnEvery is how often the warning is repeated for the same job.
 	diskWarnEvery = time.Minute
+	// leaveWithin is how long a job that other programs' files have crowded out may take to leave the node, before it is suspended.
+	leaveWithin = 15 * time.Second
 )
 
 // diskWatch keeps the files of jobs from taking the space that the Raft log needs.
@@ -36,9 +39,18 @@ type diskWatch struct {
 	copies   *filestore.Store
 	// `usage` is the newest measurement, or nil before the first one.
 	usage atomic.Pointer[diskspace.Usage]
+	// `crowded` is the last job that other programs' files have crowded out, or nil.
+	crowded atomic.Pointer[crowdedJob]
 
 	warned   string // the job that the last warning named
 	warnedAt time.Time
+}
+
+// crowdedJob is a job that did not fit when the files of all jobs took `bytes`.
+type crowdedJob struct {
+	id    string
+	bytes int64
+	at    time.Time
 }
 
 // newDiskGuard returns the guard of the state directory, or nil if there is none.
@@ -132,7 +144,7 @@ func (s *Server) warnOfDisk(u diskspace.Usage) {
 
 // suspendForDisk suspends the job that the measurement u identifies. If that fails, the next measurement identifies the job again.
 func (s *Server) suspendForDisk(ctx context.Context, u diskspace.Usage) {
-	if u.Suspend == "" {
+	if u.Suspend == "" || s.mayLeaveDisk(u) {
 		return
 	}
 	name := s.jobName(u.Suspend)
@@ -152,6 +164,35 @@ func (s *Server) suspendForDisk(ctx context.Context, u diskspace.Usage) {
 		s.log.Warn("a job does not fit on the disk of this node and is suspended",
 			"job", u.Suspend, "job_name", name, "job_bytes", u.ByJob[u.Suspend], "allowed_bytes", u.Allowance)
 	}
+}
+
+// mayLeaveDisk reports whether a job that does not fit should wait for another node instead of being suspended. That is the case for a
+// while if other programs have taken most of the disk. The probes of the disk fail meanwhile.
+func (s *Server) mayLeaveDisk(u diskspace.Usage) bool {
+	if !u.Crowded || len(s.node.Members()) == 1 || !s.movesSafely(u.Suspend, false) {
+		return false
+	}
+	job := s.disk.crowded.Load()
+	if job == nil || job.id != u.Suspend || time.Since(job.at) > 2*leaveWithin {
+		job = &crowdedJob{id: u.Suspend, bytes: max(u.Used, u.Allowance), at: time.Now()}
+		s.disk.crowded.Store(job)
+	}
+	return time.Since(job.at) < leaveWithin
+}
+
+// testDisk returns an error unless jobs can write to the state directory.
+func (s *Server) testDisk() error {
+	if s.disk.guard == nil {
+		return nil
+	}
+	if err := s.disk.guard.Test(); err != nil {
+		return err
+	}
+	job, u := s.disk.crowded.Load(), s.disk.usage.Load()
+	if job != nil && u.Crowded && u.Allowance < job.bytes+job.bytes/4 && s.jobRuns(job.id) {
+		return fmt.Errorf("other files leave %s for jobs, which is too little for job %q", bytesize.Format(uint64(u.Allowance)), s.jobName(job.id))
+	}
+	return nil
 }
 
 // diskCollectors returns the metrics of the disk.

@@ -35,6 +35,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/leader"
 	"github.com/holdfast-io/holdfast/stateserver/link"
 	"github.com/holdfast-io/holdfast/stateserver/output"
+	"github.com/holdfast-io/holdfast/stateserver/probe"
 	"github.com/holdfast-io/holdfast/stateserver/shortcut"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/stream"
@@ -151,6 +152,10 @@ type Server struct {
 	progress progress
 	memory   memoryWatch
 	disk     diskWatch
+	contact  *contact
+	probes   *probe.Prober
+	// handedOverAt is when this node last tried to hand its leadership over because it was sick. Only watchResources uses it.
+	handedOverAt time.Time
 	// `tracer` is nil if tracing is off.
 	tracer *tracing.Tracer
 
@@ -204,12 +209,17 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	}
 	s.publishers = output.NewPublishers(s.node, s.incarnation, s.directories, s.log, cfg.Publish, cfg.Connectors, s.tracer.Committed, cfg.Memory)
 	s.exchange = exchange.New(exchange.Config{Context: ctx, NodeID: s.node.ID(), Connect: s.node.RecordsConn, Memory: cfg.Memory, Logger: s.log})
-	s.lead = leader.NewLeadership(store, driver.Config{
+	limits := driver.Config{
 		SessionTimeout: cfg.SessionTimeout, ReconnectGrace: cfg.ReconnectGrace, NodeSilence: 4 * cfg.StatusInterval, KeepState: cfg.KeepState,
 		TakeOver: cfg.TakeOverTimeout, Unattended: cfg.StandByTime, ScaleUp: cfg.ScaleUpDelay, ScaleDown: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout,
 		MaxBacklogBytes: cfg.BacklogBytes,
-	}, cfg.Logger, s.node.Now)
+	}
+	s.lead = leader.NewLeadership(store, limits, cfg.Logger, s.node.Now)
+	s.contact = &contact{usual: limits.FailoverTimeout(), longest: cfg.SessionTimeout, round: 3 * cfg.StatusInterval}
+	s.probes = s.newProber()
+	s.publishers.Troubled = s.suspectJob
 	s.exporter = leader.NewExporter(s.node, s.lead, s.directories, s.states.Source, s.publishers.DeleteTopics, s.log)
+	s.exporter.Troubled = s.suspectJob
 	s.upstream = upstream.NewWatcher(s.node, s.lead.Leads, cfg.Connectors, s.log)
 	if cfg.SQL != nil {
 		s.upstream.Known = cfg.SQL.Slot
@@ -217,14 +227,14 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	s.admin = admin.New(s.node, admin.Config{
 		States: s.states, Storages: cfg.Storages, Connectors: cfg.Connectors, Publishers: s.publishers, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,
 		StandbySlots: s.lead.StandbySlots, Missing: s.lead.Missing, ShortOf: s.lead.ShortOf, DescribeFlow: s.describeFlow, ProcessExited: s.sessions.ProcessExited, FindOffsets: s.sessions.FindOffsets, Inspect: s.sessions.Inspect,
-		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence,
+		SilentAgents: s.lead.SilentAgents, Silence: s.lead.Silence, Problems: s.problemsOf,
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
 		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger, SQL: s.planner(),
 	})
 	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
 	s.operators = stream.New(s.node, s.sessions, stream.Config{
 		HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, States: s.states, Spools: s.spools, Exchange: s.exchange,
-		Unfit: s.unfit, AwaitCaughtUp: s.awaitCaughtUp, FindJob: s.admin.FindJob, Logger: cfg.Logger,
+		Unfit: s.unfitFor, FailoverTimeout: s.FailoverTimeout, AwaitCaughtUp: s.awaitCaughtUp, FindJob: s.admin.FindJob, Logger: cfg.Logger,
 	})
 	if err := s.makePorts(); err != nil {
 		cancel()
@@ -243,7 +253,7 @@ func (s *Server) registerMetrics() error {
 	if s.cfg.Metrics == nil {
 		return nil
 	}
-	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, viewsCollector{s}, limitsCollector{s}, s.exchange, s.upstream, &s.certificates}) {
+	for _, c := range slices.Concat(s.metrics.all, s.operators.Collectors(), s.exporter.Collectors(), s.publishers.Collectors(), s.backups.Collectors(), s.diskCollectors(), []prometheus.Collector{serverCollector{s}, flowCollector{s}, totalsCollector{s}, viewsCollector{s}, limitsCollector{s}, problemsCollector{s}, s.exchange, s.upstream, &s.certificates}) {
 		if err := s.cfg.Metrics.Register(c); err != nil {
 			return fmt.Errorf("register metrics: %w", err)
 		}
@@ -278,6 +288,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
 	s.node.Go(func() { s.watchMemory(s.ctx) })
 	s.node.Go(func() { s.watchDisk(s.ctx) })
+	s.node.Go(func() { s.watchResources(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.upstream.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })

@@ -76,20 +76,33 @@ func (s *Server) reportStreams(ctx context.Context) {
 	defer stop()
 	tick := time.NewTicker(s.cfg.StatusInterval)
 	defer tick.Stop()
+	var changedAt time.Time
 	for {
-		s.reportOnce(ctx)
+		answered := s.reportOnce(ctx)
+		if s.contact.note(time.Now(), answered) {
+			s.sessions.DismissUnfit()
+		}
+		var again <-chan time.Time
+		if !answered && time.Since(changedAt) < s.cfg.StatusInterval { // a new leader takes a moment to start its driver
+			again = time.After(s.cfg.StatusInterval / 10)
+		}
 		select {
 		case <-tick.C:
+		case <-again:
 		case <-s.sessions.Changed:
 		case <-changes:
+			changedAt = time.Now()
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-func (s *Server) reportOnce(ctx context.Context) {
+// reportOnce sends one report, and reports whether a leader has answered it.
+func (s *Server) reportOnce(ctx context.Context) bool {
 	r := s.sessions.Report(s.node.ID())
+	timeout, _ := s.contact.state(time.Now())
+	r.FailoverTimeoutMs, r.Probes, r.Problems = uint64(timeout.Milliseconds()), s.probeResults(), s.ownProblems()
 	r.FullOutputJobIds, r.MemoryWarning = s.spools.FullJobs(), s.memory.warning.Load()
 	if s.node.IsAgent() {
 		r.LatelyInstanceIds = s.sessions.Lately()
@@ -106,13 +119,14 @@ func (s *Server) reportOnce(ctx context.Context) {
 	leader := s.node.LeaderID()
 	if leader == "" || leader == s.node.ID() {
 		// If leadership is not established yet, the next tick reports again.
-		answer, _ := s.lead.Observe(r)
+		answer, leads := s.lead.Observe(r)
 		s.sessions.Told(answer)
-		return
+		s.judged(answer.Suspects)
+		return leads
 	}
 	client, err := s.node.Peer(leader)
 	if err != nil {
-		return
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, 2*s.cfg.StatusInterval)
 	defer cancel()
@@ -120,6 +134,7 @@ func (s *Server) reportOnce(ctx context.Context) {
 	if err == nil {
 		s.progress.told(leader, answer.AppliedIndex)
 		s.sessions.Told(answer)
+		s.judged(answer.Suspects)
 	} else {
 		level := slog.LevelWarn
 		if status.Code(err) == codes.Unavailable {
@@ -127,4 +142,5 @@ func (s *Server) reportOnce(ctx context.Context) {
 		}
 		s.log.Log(ctx, level, "the leader did not accept the report of streams", "leader", leader, "err", err)
 	}
+	return err == nil
 }

@@ -65,7 +65,7 @@ type Node struct {
 	Backup    Backup
 
 	HeartbeatInterval time.Duration `key:"heartbeat-interval" group:"Timing" default:"3 s" min:"1 ms" about:"Interval of heartbeats from workers (processes of programs)."`
-	SessionTimeout    time.Duration `key:"session-timeout" default:"15 s" min:"1 ms" about:"Silence after which a process or host is given up. Its subtasks then move to others. At least twice heartbeat-interval."`
+	SessionTimeout    time.Duration `key:"session-timeout" default:"15 s" min:"1 ms" about:"Silence after which a process or host is given up. Its subtasks then move to others. A job with checkpoints leaves a silent host after 3 s, unless this is above its default. At least twice heartbeat-interval."`
 	ReconnectGrace    time.Duration `key:"reconnect-grace" default:"1 s" min:"1 ms" about:"Time that a process with a broken connection has to reconnect. After that its subtask moves to another process."`
 	TakeOverTimeout   time.Duration `key:"take-over-timeout" default:"30 s" min:"1 ms" about:"Time that a new version of a program waits for the running one to complete a checkpoint. After that it continues from the newest completed one."`
 	StandByTime       time.Duration `key:"stand-by-time" default:"1 min" min:"1 ms" about:"Time without a process of a program's newest version until an older one continues."`

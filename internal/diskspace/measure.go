@@ -19,6 +19,8 @@ type Usage struct {
 	Used, Allowance int64
 	// Limited is set if the allowance comes from Config.Limit, and not from the free space of the file system.
 	Limited bool
+	// Crowded is set if the allowance is small because other files take more than half of the file system.
+	Crowded bool
 	// ByJob holds the number of bytes that each job uses.
 	ByJob map[string]int64
 	// Largest is the job with the most bytes. It is set only if all files together take more than 80 % of the allowance.
@@ -91,6 +93,7 @@ func (g *Guard) measureOnce() (u Usage, excess int64, err error) {
 	if g.cfg.Limit > 0 && g.cfg.Limit <= u.Allowance {
 		u.Allowance, u.Limited = g.cfg.Limit, true
 	}
+	u.Crowded = !u.Limited && free+u.Used < total/2
 	u.ByJob = maps.Clone(byJob)
 	delete(u.ByJob, "")
 	g.allowance, g.byJob, g.used = u.Allowance, byJob, u.Used

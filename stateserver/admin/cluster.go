@@ -38,7 +38,9 @@ func (c *clusterService) Describe(context.Context, *holdfastv1.ClusterServiceDes
 		Membership:     holdfastv1.Membership(c.s.node.Membership()), PeerAddress: c.s.node.Address(),
 	}
 	for _, m := range c.s.node.Members() {
-		out.Members = append(out.Members, c.member(m, out.LeaderId))
+		member := c.member(m, out.LeaderId)
+		member.Problems = c.s.cfg.Problems(m.ID)
+		out.Members = append(out.Members, member)
 	}
 	return out, nil
 }

@@ -42,6 +42,8 @@ type Config struct {
 	ShortOf func(m *coordinator.View, job string, overrides []*holdfastv1.ParallelismOverride) (missing, subtasks int)
 	// DescribeFlow adds the throughput of subtasks to the description of a job. It works only on the leader.
 	DescribeFlow func(m *coordinator.View, d *holdfastv1.JobDescription)
+	// Problems returns the problems of a member, as far as this node knows them.
+	Problems func(node string) []*holdfastv1.NodeProblem
 	// History holds the last hour of each job's history.
 	History *history.Store
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.

@@ -27,6 +27,8 @@ type Env struct {
 	// AllowNoLogin lets jobs use a database that asks this node for no credentials.
 	AllowNoLogin bool
 
+	stalls stalls
+
 	once sync.Once
 	http *http.Client
 }
@@ -62,7 +64,11 @@ func checkAddress(resolved string) error {
 // HTTPClient returns a client that connects through [Env.Dial], and follows no redirect to another server.
 func (e *Env) HTTPClient() *http.Client {
 	e.once.Do(func() {
-		transport := &http.Transport{DialContext: e.Dial, IdleConnTimeout: time.Minute}
+		dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+			host, _, _ := net.SplitHostPort(address) // Dial refuses an invalid address
+			return e.Watched(host, e.Dial)(ctx, network, address)
+		}
+		transport := &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
 		e.http = &http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: checkRedirect}
 	})
 	return e.http

@@ -133,6 +133,9 @@ func (j *job) notices() (out []notice) {
 	if waits := j.GetWaitsFor(); waits != "" {
 		out = append(out, notice{Tone: warn, Text: "The job waits for: " + lines(waits)})
 	}
+	if problem := j.GetSummary().GetProblem(); problem != "" && !slices.ContainsFunc(j.GetSinks(), asks) {
+		out = append(out, notice{Tone: warn, Text: "The job is held up: " + lines(problem)})
+	}
 	if held := j.GetSummary().GetCheckpointsHeld(); held != "" {
 		out = append(out, notice{Tone: warn, Text: sentence(held)})
 	}

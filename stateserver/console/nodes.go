@@ -100,6 +100,11 @@ func (c *clusterView) notices() (out []notice) {
 			out = append(out, notice{Tone: warn, Text: fmt.Sprintf("The node %s is away: it accepts no connection at %s.", nodeName(m.GetName(), m.GetNodeId()), m.GetClientAddress())})
 		}
 	}
+	for _, m := range c.GetMembers() {
+		for _, p := range m.GetProblems() {
+			out = append(out, notice{Tone: warn, Text: fmt.Sprintf("Node %s. Remedy: %s.", lines(p.GetMessage()), p.GetRemedy())})
+		}
+	}
 	return out
 }
 

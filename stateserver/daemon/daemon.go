@@ -148,6 +148,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Forms: cfg.SQLForms, Logger: cfg.Logger}),
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
+			FailoverTimeout: func(job string) time.Duration { return d.server.FailoverTimeout(job, false) },
 		}),
 	})
 	if err != nil {

@@ -47,6 +47,9 @@ type Node interface {
 // Exporter writes savepoints and checkpoint metadata, and deletes files that are no longer needed. It runs on every node, but works only on
 // the leader.
 type Exporter struct {
+	// Troubled is called with the id of a job whose files take long or fail. It may be nil, and is set before Run.
+	Troubled func(job string)
+
 	node        Node
 	leads       *Leadership
 	directories *jobfiles.Directories
@@ -315,12 +318,26 @@ func (x *Exporter) begin(ctx context.Context, k taskKey, try func(context.Contex
 	t.cancel, t.again = cancel, 0
 	x.node.Go(func() {
 		defer cancel()
+		slow := time.AfterFunc(slowTask, func() { x.troubled(k.job) })
 		t.err = try(ctx, t)
+		slow.Stop()
 		if ctx.Err() != nil {
 			t.err = nil // it was given up
 		}
+		if t.err != nil {
+			x.troubled(k.job)
+		}
 		x.done <- k
 	})
+}
+
+// slowTask is how long a task may take before its storage comes under suspicion.
+const slowTask = 2 * time.Second
+
+func (x *Exporter) troubled(job string) {
+	if x.Troubled != nil {
+		x.Troubled(job)
+	}
 }
 
 // finished handles the end of a try. A failed task is retried after a pause, as long as the log lists the task.

@@ -66,6 +66,7 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 			answer.Moves = append(l.driver.Returns(l.now(), view, r.NodeId), l.driver.Moves(l.now(), view, r.NodeId)...)
 			answer.Slowest = l.align(r)
 			answer.Agents = l.driver.Agents(r.NodeId)
+			answer.Suspects = l.driver.Suspects(l.now(), view, r.NodeId)
 			answer.OutdatedLags = l.driver.OutdatedLags(r.Lags)
 		}
 	})
@@ -203,8 +204,14 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	if err := l.store.Barrier(ctx); err != nil || l.store.Term() != term {
 		return // the barrier proves leadership only if the term is the same before and after the barrier
 	}
-	l.setDriver(driver.New(l.cfg, l.now()), term)
+	d := driver.New(l.cfg, l.now())
+	l.setDriver(d, term)
+	var dialing sync.WaitGroup
+	defer dialing.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
 	defer l.setDriver(nil, 0)
+	dialing.Go(func() { l.dialOverdue(ctx, d) })
 	l.log.Info("leading", "term", term)
 	events, stop := l.store.Watch("")
 	defer stop()

@@ -29,6 +29,8 @@ type publication struct {
 	cancel context.CancelFunc
 	// `troubled` is set if the most recent report recorded a problem.
 	troubled atomic.Bool
+	// `repaired` receives a value when a resource of the job works again.
+	repaired chan struct{}
 
 	// These fields belong to the publisher's goroutine.
 	units *unitStore
@@ -147,13 +149,27 @@ func (w *publication) Open(ctx context.Context, u publish.Unit) (io.ReadCloser, 
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	release := sync.OnceFunc(func() { <-w.readers })
+	slow := time.AfterFunc(slowUnit, w.suspectStorage)
+	release := sync.OnceFunc(func() {
+		slow.Stop()
+		<-w.readers
+	})
 	r, err := w.units.Open(ctx, u)
 	if err != nil {
 		release()
+		w.suspectStorage()
 		return nil, err
 	}
 	return releasingReader{r, release}, nil
+}
+
+// slowUnit is how long a unit may be open before its storage comes under suspicion.
+const slowUnit = 2 * time.Second
+
+func (w *publication) suspectStorage() {
+	if w.p.Troubled != nil {
+		w.p.Troubled(w.key.job)
+	}
 }
 
 // Unpack implements [publish.Sink].

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -48,6 +49,9 @@ type CommittedFunc func(sinkID string, topics []string, u *holdfastv1.OutputUnit
 
 // Publishers runs the publishers that the log assigns to this node.
 type Publishers struct {
+	// Troubled is called with the id of a job whose output takes long to read, or cannot be read. It may be nil, and is set before Run.
+	Troubled func(job string)
+
 	node        Node
 	directories *jobfiles.Directories
 	log         *slog.Logger
@@ -135,7 +139,7 @@ func (p *Publishers) step(ctx context.Context) {
 func (p *Publishers) begin(ctx context.Context, k publicationKey, d coordinator.Publication) *publication {
 	ctx, cancel := context.WithCancel(ctx)
 	w := &publication{
-		p: p, key: k, spec: d.Spec, cancel: cancel, changed: make(chan struct{}), seen: map[uint64]time.Time{},
+		p: p, key: k, spec: d.Spec, cancel: cancel, changed: make(chan struct{}), repaired: make(chan struct{}, 1), seen: map[uint64]time.Time{},
 		log: p.log.With("job", k.job, "sink", k.sink, "token", k.token), units: &unitStore{p: p, job: k.job, sink: k.sink},
 	}
 	p.running[k] = w
@@ -177,8 +181,8 @@ func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 		case ctx.Err() != nil:
 		case err == nil:
 			return // the assignment has ended, and `step` will remove it
-		case errors.Is(err, errPropertiesChanged):
-			w.log.Info("the properties of a sink have changed; connecting again")
+		case errors.Is(err, errPropertiesChanged), errors.Is(err, errRepaired):
+			w.log.Info("connecting a sink again", "why", err)
 			continue
 		default:
 			w.log.Warn("a sink cannot be published; trying again", "in_seconds", publishPause.Seconds(), "err", err)
@@ -193,6 +197,20 @@ func (w *publication) run(ctx context.Context, d coordinator.Publication) {
 
 // errPropertiesChanged ends a connection whose secrets have changed.
 var errPropertiesChanged = errors.New("the properties have changed")
+
+// errRepaired ends the pause of a failing publisher, and any request that still hangs.
+var errRepaired = errors.New("a resource of the job works again")
+
+// Retry makes the failing publishers of the given jobs connect again at once.
+func (p *Publishers) Retry(jobs []string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for k, w := range p.running {
+		if w.troubled.Load() && slices.Contains(jobs, k.job) {
+			poke(w.repaired)
+		}
+	}
+}
 
 // `storage` opens a directory of the checkpoint storage.
 func (p *Publishers) storage(ctx context.Context, url string) (_ storage.Storage, release func(), _ error) {
@@ -237,7 +255,7 @@ func (w *publication) once(ctx context.Context, d coordinator.Publication) error
 	defer cancel(nil)
 	go w.watchProperties(ctx, connector.Fingerprint(resolved), cancel)
 	err = w.publish(ctx, d)
-	if cause := context.Cause(ctx); errors.Is(cause, errPropertiesChanged) {
+	if cause := context.Cause(ctx); errors.Is(cause, errPropertiesChanged) || errors.Is(cause, errRepaired) {
 		return cause
 	}
 	return err
@@ -293,13 +311,16 @@ func (w *publication) backlogs() (all []connector.Backlog) {
 }
 
 // watchProperties closes the connection of a failing sink when the sink's resolved properties change, because a secret may have
-// been replaced.
+// been replaced, and when a resource works again.
 func (w *publication) watchProperties(ctx context.Context, key string, changed func(error)) {
 	tick := time.NewTicker(publishPause)
 	defer tick.Stop()
 	for {
 		select {
 		case <-tick.C:
+		case <-w.repaired:
+			changed(errRepaired)
+			return
 		case <-ctx.Done():
 			return
 		}
@@ -315,7 +336,8 @@ func (w *publication) watchProperties(ctx context.Context, key string, changed f
 
 // cannotBegin reports why the publisher cannot start. It does not repeat an unchanged reason.
 func (w *publication) cannotBegin(ctx context.Context, err error) {
-	e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "node "+w.p.node.Name()+" cannot connect: "+err.Error(), "sink", w.key.sink)
+	e := coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "node "+w.p.node.Name()+" cannot connect: "+err.Error(), "sink", w.key.sink,
+		traits.ConnectionFailed, "true")
 	if d, ok := w.read(); !ok || proto.Equal(d.Problem, failure.Clip(e)) {
 		return
 	}

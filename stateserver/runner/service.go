@@ -50,6 +50,8 @@ type Config struct {
 	Memory *budget.Budget
 	// HeartbeatInterval and SessionTimeout have the same meaning as in the full protocol.
 	HeartbeatInterval, SessionTimeout time.Duration
+	// FailoverTimeout returns how long a program of the named job should wait for a message, or 0 for the session timeout. It may be nil.
+	FailoverTimeout func(job string) time.Duration
 	// Logger is the node's logger. Messages about a job go to the job's program instead.
 	Logger *slog.Logger
 }

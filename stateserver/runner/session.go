@@ -54,6 +54,7 @@ type session struct {
 	// sendMu serializes sends, and guards the heartbeat that was sent last.
 	sendMu sync.Mutex
 	told   *simplev1.Heartbeat
+	toldAt time.Time
 
 	// mu guards the fields that follow.
 	mu        sync.Mutex
@@ -234,7 +235,7 @@ func (x *session) sendLocked(m *simplev1.RunResponse) {
 	}
 }
 
-// beat sends a heartbeat if the heartbeat's content has changed, or if `always` is set.
+// beat sends a heartbeat if the heartbeat's content has changed, if the program is about to miss one, or if `always` is set.
 func (x *session) beat(always bool) {
 	x.sendMu.Lock()
 	defer x.sendMu.Unlock()
@@ -247,9 +248,15 @@ func (x *session) beatLocked(always bool) {
 	if x.admitted {
 		h.WorkingFor = x.job
 	}
+	job := x.job
 	x.mu.Unlock()
-	if always || !proto.Equal(h, x.told) {
-		x.told = h
+	var timeout time.Duration
+	if x.cfg.FailoverTimeout != nil && job != "" {
+		timeout = x.cfg.FailoverTimeout(job)
+	}
+	h.NodeTimeoutMs = uint32(timeout.Milliseconds())
+	if always || !proto.Equal(h, x.told) || timeout > 0 && time.Since(x.toldAt) >= timeout/4 {
+		x.told, x.toldAt = h, time.Now()
 		x.sendLocked(&simplev1.RunResponse{Message: &simplev1.RunResponse_Heartbeat{Heartbeat: h}})
 	}
 }

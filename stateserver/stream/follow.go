@@ -126,11 +126,7 @@ func (x *session) checkHeard() {
 		x.fail(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, fmt.Sprintf(
 			"no heartbeat came for the session timeout of %s; send one every %s from a thread that user code cannot block (rule 3.3 of docs/internals/protocol.md)", x.s.cfg.SessionTimeout, x.s.cfg.HeartbeatInterval)))
 	}
-	if e := x.s.cfg.Unfit(); e != nil {
-		x.log.Warn("this node cannot serve operators now; ending the stream", "why", e.Message)
-		x.moves.sentAway.Store(true)
-		x.fail(e)
-	}
+	x.leaveIfUnfit()
 }
 
 func (x *session) read() (f facts) {

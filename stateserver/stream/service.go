@@ -54,8 +54,10 @@ type Config struct {
 	Spools *output.Spools
 	// Exchange moves records between subtasks.
 	Exchange *exchange.Exchange
-	// Unfit returns the reason why this node cannot serve workers now, or nil if it can.
-	Unfit func() *holdfastv1.Error
+	// Unfit returns the reason why this node cannot serve a stream now, or nil if it can.
+	Unfit func(hello *holdfastv1.Hello) *holdfastv1.Error
+	// FailoverTimeout returns how long a client of a job should wait for a sign of life, or 0 for the session timeout.
+	FailoverTimeout func(job string, resumes bool) time.Duration
 	// AwaitCaughtUp waits briefly for a newly started node to catch up with the log, and returns an error if the node does not
 	// catch up.
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
@@ -93,7 +95,7 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	if err != nil {
 		return err
 	}
-	if e := o.cfg.Unfit(); e != nil {
+	if e := o.cfg.Unfit(hello); e != nil {
 		return failure.Status(e)
 	}
 	if e := o.cfg.AwaitCaughtUp(stream.Context()); e != nil {
@@ -113,6 +115,9 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	}()
 	go x.recv(stream)
 	go x.gets.serve()
+	if hello.AcceptsKeepAlive {
+		go x.keepAlive()
+	}
 	// Finish resuming before the stream is reported to the leader. Otherwise the stream would look like a standby, and be given a
 	// second subtask.
 	x.resume()
@@ -283,14 +288,19 @@ func (x *session) giveUp(ctx context.Context, v coordinator.SubtaskView) *holdfa
 	if v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_RUNNING && v.Status != holdfastv1.SubtaskStatus_SUBTASK_STATUS_WAITING {
 		return nil
 	}
-	_, _, e := x.node.Do(ctx, &internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: &internalv1.LoseSubtask{
-		SubtaskId: v.ID, FencingToken: v.Token, TimeMs: x.node.Now().UnixMilli(), GivenUp: true,
-		Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, "its stream ended, and the node's working state of the attempt was lost with it"),
-	}}})
+	_, _, e := x.node.Do(ctx, x.givingUp(v, "its stream ended, and the node's working state of the attempt was lost with it"))
 	if e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_FENCED {
 		return nil // it is over already
 	}
 	return e
+}
+
+// givingUp returns the command that ends an attempt without blaming anyone.
+func (x *session) givingUp(v coordinator.SubtaskView, why string) *internalv1.Command {
+	return &internalv1.Command{Command: &internalv1.Command_LoseSubtask{LoseSubtask: &internalv1.LoseSubtask{
+		SubtaskId: v.ID, FencingToken: v.Token, TimeMs: x.node.Now().UnixMilli(), GivenUp: true,
+		Error: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_OPERATOR_LOST, why),
+	}}}
 }
 
 // resume handles Hello.resume: either the attempt moves to this stream, or the client learns the current token. The resume is

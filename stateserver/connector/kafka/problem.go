@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
@@ -47,6 +49,9 @@ func inTopic(err error, topic string) error {
 // `explain` converts the error of a publishing round into a problem that users can read.
 func (c *Client) explain(id string, err error) *publish.Problem {
 	e := &publish.Problem{Metadata: map[string]string{}, Err: err}
+	if kafkaconf.RefusedLogin(err) || isCertificate(err) || errors.Is(err, io.EOF) || errors.As(err, new(*net.OpError)) {
+		e.Metadata[traits.ConnectionFailed] = "true"
+	}
 	e.Message = forbidden(id, err)
 	if e.Message != "" {
 		return e

@@ -63,6 +63,7 @@ func (Source) Open(_ context.Context, spec connector.Spec, env *connector.Env) (
 	if pattern != "" {
 		src = client.NewTopicPatternSource(pattern, properties)
 	}
+	src = src.WithDialer(watchedDialer(env, own))
 	if start != nil {
 		src = src.WithStartingOffsets(*start)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
@@ -98,7 +99,11 @@ func (c config) explain(err error) error {
 		return publish.Misfit(c.table, "the rows do not fit the table %q: %v", c.table, m)
 	}
 	cause, lasting := CauseOf(err)
-	return &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.Place(), cause), Transient: !lasting, Err: err}
+	problem := &publish.Problem{Message: fmt.Sprintf("cannot write to %s: %s", c.Place(), cause), Transient: !lasting, Err: err}
+	if errors.As(err, new(*pgconn.ConnectError)) {
+		problem.Metadata = map[string]string{traits.ConnectionFailed: "true"}
+	}
+	return problem
 }
 
 // CauseOf describes an error, and reports whether the error needs the user's attention. pgx has no types for some errors.

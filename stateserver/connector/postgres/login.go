@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -108,7 +109,8 @@ func (a Database) Config(env *connector.Env) (*pgconn.Config, error) {
 	}
 	pc.Host, pc.Port, pc.Database, pc.User, pc.Password = a.host, a.port, a.database, a.user, secrets["password"]
 	pc.RuntimeParams = map[string]string{"application_name": "holdfast", "client_encoding": "UTF8"}
-	pc.DialFunc, pc.ConnectTimeout, pc.Fallbacks, pc.MaxProtocolMessageBodyLen = env.Dial, connectTimeout, nil, 4*rows.MaxRecord
+	pc.ConnectTimeout, pc.Fallbacks, pc.MaxProtocolMessageBodyLen = connectTimeout, nil, 4*rows.MaxRecord
+	pc.DialFunc, pc.LookupFunc = env.Watched(a.login.URL, env.Dial), a.watchedLookup(env, pc.LookupFunc)
 	if pc.TLSConfig, err = tlsConfig(a, secrets); err != nil {
 		return nil, err
 	}
@@ -117,6 +119,17 @@ func (a Database) Config(env *connector.Env) (*pgconn.Config, error) {
 		pc.RequireAuth += ",none"
 	}
 	return pc, nil
+}
+
+// watchedLookup returns a lookup whose failures count like those of a dial.
+func (a Database) watchedLookup(env *connector.Env, lookup pgconn.LookupFunc) pgconn.LookupFunc {
+	return func(ctx context.Context, host string) ([]string, error) {
+		addresses, err := lookup(ctx, host)
+		if err != nil && !errors.Is(err, context.Canceled) {
+			env.Unreachable(connector.Stall{Address: net.JoinHostPort(host, fmt.Sprint(a.port)), Service: a.login.URL})
+		}
+		return addresses, err
+	}
 }
 
 func tlsConfig(a Database, secrets map[string]string) (*tls.Config, error) {

@@ -206,3 +206,22 @@ tests:
         exp_alerts:
           - exp_labels: {job_name: shop, view: left}
             exp_annotations: {summary: 'Job shop no longer maintains view left. Run the job again, or remove it.'}
+
+  # The disk of n1 is full. A broker is down for all nodes.
+  - interval: 1m
+    input_series:
+      - {series: 'holdfast_stateserver_node_problems{instance="n1", resource="disk", fault="node"}', values: 1x5}
+      - {series: 'holdfast_stateserver_node_problems{instance="n2", resource="disk", fault="node"}', values: 0x5}
+      - {series: 'holdfast_stateserver_node_problems{instance="n1", resource="service", fault="service"}', values: 1x5}
+      - {series: 'holdfast_stateserver_node_problems{instance="n2", resource="service", fault="service"}', values: 1x5}
+    alert_rule_test:
+      - alertname: HoldfastNodeSick
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {instance: n1, resource: disk, fault: node}
+            exp_annotations: {summary: 'Node n1 cannot use a disk. `holdfast cluster status` has the remedy.'}
+      - alertname: HoldfastServiceDown
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {resource: service}
+            exp_annotations: {summary: 'No node can use a service that a job needs. `holdfast cluster status` names it.'}

@@ -34,7 +34,7 @@ func (c *config) dialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 	}
 	pc.RuntimeParams["replication"], pc.ValidateConnect = "database", nil
 	pc.MaxProtocolMessageBodyLen = int(min(largestChange, debug.SetMemoryLimit(-1)/4))
-	pc.DialFunc = gathering(c.env.Dial, 1, serverPacket, changesPause)
+	pc.DialFunc = gathering(pc.DialFunc, 1, serverPacket, changesPause)
 	pg, err := logIn(ctx, pc)
 	if hasCode(err, noPrivilege) {
 		return nil, needsUser("the user may not read the WAL; as a superuser, run: ALTER ROLE %s REPLICATION; or on Amazon RDS: GRANT rds_replication TO %[1]s;", c.user())

@@ -1,0 +1,93 @@
+package probe
+
+import (
+	"context"
+	"errors"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// A disk is a resource whose behaviour a test sets.
+type disk struct {
+	*Prober
+	fails, hangs, needed atomic.Bool
+	tests                atomic.Int32
+}
+
+func newDisk(t *testing.T) *disk {
+	d := &disk{}
+	d.needed.Store(true)
+	d.Prober = New(t.Context(), Config{
+		Timing: UsualTiming, Changed: func(Result) {}, Needed: func(string, []string) bool { return d.needed.Load() },
+		Test: func(context.Context, string) error {
+			d.tests.Add(1)
+			for d.hangs.Load() && t.Context().Err() == nil { // like a system call, it ignores the probe's context
+				select {
+				case <-time.After(100 * time.Millisecond):
+				case <-t.Context().Done():
+				}
+			}
+			if d.fails.Load() {
+				return errors.New("full")
+			}
+			return nil
+		},
+	})
+	return d
+}
+
+// after returns the result after some time on the test's fake clock.
+func (d *disk) after(wait time.Duration) Result {
+	<-time.After(wait)
+	synctest.Wait()
+	return append(d.Results(), Result{})[0]
+}
+
+func TestProber_AHealthyResourceIsProbedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(t)
+		d.Suspect("disk", "")
+		if r := d.after(time.Minute); r.Resource != "" || d.tests.Load() != 1 {
+			t.Errorf("after %d probes the result is %+v, want one probe and no result", d.tests.Load(), r)
+		}
+	})
+}
+
+func TestProber_AFaultLastsUntilAProbeSucceedsOrNobodyCares(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(t)
+		for name, end := range map[string]*atomic.Bool{"a repair": &d.fails, "the end of the job": &d.needed} {
+			d.fails.Store(true)
+			d.needed.Store(true)
+			d.Suspect("disk", "")
+			d.after(time.Second)
+			d.Judge("disk", true)
+			if r := d.after(time.Minute); r.Err == nil || !r.AtFault || r.Count < 60 {
+				t.Errorf("the result is %+v, want a fault with a probe each second", r)
+			}
+			end.Store(false)
+			if r := d.after(5 * time.Second); r.Err != nil || r.AtFault {
+				t.Errorf("after %s the result is %+v", name, r)
+			}
+		}
+	})
+}
+
+func TestProber_AHangCountsWithoutPilingUpAndEarnsPatience(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(t)
+		for round, want := range []uint32{10, 5} {
+			before := d.tests.Load()
+			d.hangs.Store(true)
+			d.Suspect("disk", "")
+			if r := d.after(21 * time.Second); r.Count != want || d.tests.Load() != before+1 {
+				t.Errorf("round %d: %d failures from %d tests, want %d from one", round, r.Count, d.tests.Load()-before, want)
+			}
+			d.Judge("disk", true)
+			d.hangs.Store(false)
+			d.after(time.Minute)
+		}
+	})
+}
