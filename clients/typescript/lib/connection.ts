@@ -46,6 +46,8 @@ const FINAL: Record<string, string> = { 7: "PERMISSION_DENIED", 12: "UNIMPLEMENT
 const STOPPED = End.fromPartial({ exitStatus: 1, reason: "STOPPED", message: "the program was stopped" })
 /** The first byte of a RunResponse that holds a call. Only the program's thread decodes calls. */
 const CALL = 0x0a
+/** The node's silence is counted in ticks, so that a pause of this process is not mistaken for one of the node. */
+const TICK_MS = 500
 
 let [addresses, ready, stopping, streams] = [access.addresses, false, false, 0]
 /** Sends on the stream. It is set once a node has responded. */
@@ -90,12 +92,21 @@ async function converse(address: string, stream: number): Promise<never> {
   const { session, token, destroy } = dial(address, access)
   const giveUpAfter = (ms: number) => setTimeout(() => session.destroy(new Error(`nothing was received for ${ms} ms`)), ms)
   let silence = giveUpAfter(10_000)
+  let [quietMs, nodeTimeoutMs] = [0, 0]
+  const ticks = setInterval(() => {
+    quietMs += TICK_MS
+    if (nodeTimeoutMs && quietMs >= nodeTimeoutMs) session.destroy(new Error("the node has fallen silent"))
+  }, TICK_MS)
+  const heard = () => {
+    quietMs = 0
+    silence.refresh()
+  }
   let request: GrpcStream | undefined
   try {
     request = openStream(session, "SimpleService/Run", token())
     const { write } = request
     write(encode({ plan }))
-    for await (const message of request.messages(() => silence.refresh())) {
+    for await (const message of request.messages(heard)) {
       send = write
       if (message[0] === CALL) {
         program.postMessage({ call: message, stream } satisfies ToProgram, [message.buffer as ArrayBuffer])
@@ -110,6 +121,7 @@ async function converse(address: string, stream: number): Promise<never> {
       write(encode({ heartbeat: {} }))
       clearTimeout(silence)
       silence = giveUpAfter(heartbeat.timeoutMs || 10_000)
+      nodeTimeoutMs = heartbeat.nodeTimeoutMs
       plan.ticket = heartbeat.ticket
       addresses = [...new Set([...access.addresses, ...heartbeat.addresses])]
       if (heartbeat.ready !== ready) setReady(heartbeat.ready)
@@ -126,6 +138,7 @@ async function converse(address: string, stream: number): Promise<never> {
     throw text ? new Error(text) : ((error as Error).cause ?? error)
   } finally {
     clearTimeout(silence)
+    clearInterval(ticks)
     deliveries.stop()
     destroy()
   }

@@ -84,9 +84,10 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 	if err != nil {
 		return nil, fmt.Errorf("dial %s: %w", address, err)
 	}
-	defer conn.Close()
 	// The stream outlives ctx for a moment, so that the node can stop the sources cleanly.
-	streamCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	streamCtx, end := context.WithCancelCause(context.WithoutCancel(ctx))
+	defer hangUp(streamCtx, conn)
+	cancel := func() { end(nil) }
 	defer cancel()
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(stopWithin, cancel) })()
 	silent := time.AfterFunc(firstHeartbeat, cancel)
@@ -100,12 +101,15 @@ func runSourcesAt(ctx context.Context, cfg Config, address string, plan *simplev
 	}
 	echoes, answers := make(chan struct{}, 1), make(chan *simplev1.Answer)
 	go answerNode(ctx, streamCtx, stream, echoes, answers)
+	var quiet silence
 	for {
 		m, err := stream.Recv()
 		if err != nil || m.GetEnd() != nil {
 			return m.GetEnd(), err
 		}
+		quiet.heard()
 		if h := m.GetHeartbeat(); h != nil {
+			quiet.limit(streamCtx, h.GetNodeTimeoutMs(), end)
 			silent.Reset(time.Duration(h.GetTimeoutMs()) * time.Millisecond)
 			plan.Ticket = h.GetTicket()
 			cfg.Addresses.Add(h.GetAddresses())

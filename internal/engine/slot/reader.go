@@ -19,6 +19,7 @@ type reader struct {
 	session  *session
 	stream   grpc.BidiStreamingClient[holdfastv1.OperatorMessage, holdfastv1.HostMessage]
 	watchdog *time.Timer
+	silence  silence
 	address  string
 	// `leave` ends the stream with a cause.
 	leave context.CancelCauseFunc
@@ -44,6 +45,7 @@ func (r *reader) read(ctx context.Context) error {
 			}
 			return streamError(ctx, err)
 		}
+		r.silence.heard()
 		done, err := r.handle(ctx, m)
 		if done || err != nil {
 			return err
@@ -86,6 +88,8 @@ func (r *reader) handle(ctx context.Context, received *grpccodec.Borrowed) (bool
 		if r.session.progress.taken() != nil {
 			r.pass(msg) // somebody waits for it
 		}
+	case *holdfastv1.HostMessage_KeepAlive:
+		r.silence.limit(ctx, m.KeepAlive.GetTimeoutMs(), r.leave)
 	case *holdfastv1.HostMessage_Peek:
 		r.session.peek(ctx, r.gen, m.Peek)
 	case *holdfastv1.HostMessage_DiscoverSplits:

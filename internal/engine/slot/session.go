@@ -151,7 +151,7 @@ func (s *session) connect(ctx context.Context, address string) (err error) {
 	if err != nil {
 		return fmt.Errorf("dial %s: %w", address, err)
 	}
-	defer conn.Close()
+	defer hangUp(ctx, conn)
 	// The watchdog ends the stream if the host stops answering. Welcome and each heartbeat echo reset the watchdog (rule 3.3).
 	watchdog := time.AfterFunc(defaultSessionTimeout, func() {
 		cancel(errors.New("the node does not answer"))
@@ -171,20 +171,21 @@ func (s *session) connect(ctx context.Context, address string) (err error) {
 
 func (s *session) hello() *holdfastv1.OperatorMessage {
 	h := &holdfastv1.Hello{
-		ProtocolVersion: protocolVersion,
-		ClientName:      s.cfg.ClientName,
-		ClientVersion:   s.cfg.Version,
-		JobId:           s.cfg.JobID,
-		OperatorUids:    s.cfg.OperatorUIDs,
-		InstanceId:      s.instanceID,
-		ProcessId:       s.cfg.ProcessID,
-		AcceptsMoves:    s.cfg.Embedder == nil,
-		AcceptsEdges:    true,
-		AcceptsDivided:  true,
-		AcceptsTime:     true,
-		TaskSlots:       &s.cfg.TaskSlots,
-		Release:         s.cfg.Release,
-		Process:         s.cfg.Process,
+		ProtocolVersion:  protocolVersion,
+		ClientName:       s.cfg.ClientName,
+		ClientVersion:    s.cfg.Version,
+		JobId:            s.cfg.JobID,
+		OperatorUids:     s.cfg.OperatorUIDs,
+		InstanceId:       s.instanceID,
+		ProcessId:        s.cfg.ProcessID,
+		AcceptsMoves:     s.cfg.Embedder == nil,
+		AcceptsKeepAlive: s.cfg.Embedder == nil,
+		AcceptsEdges:     true,
+		AcceptsDivided:   true,
+		AcceptsTime:      true,
+		TaskSlots:        &s.cfg.TaskSlots,
+		Release:          s.cfg.Release,
+		Process:          s.cfg.Process,
 	}
 	if attempt := s.heldAttempt(); attempt != 0 {
 		h.Resume = &holdfastv1.ResumeAttempt{Attempt: attempt}

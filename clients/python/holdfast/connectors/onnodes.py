@@ -14,6 +14,7 @@ import grpc
 from holdfast._proto import simple_pb2 as simple
 from holdfast.engine.transport.nodes import Nodes
 from holdfast.engine.transport.session import LOG_EVERY, MAX_BACKOFF, MIN_BACKOFF
+from holdfast.engine.transport.silence import Silence
 from holdfast.errors import EXIT_REFUSED, Details, JobProgramError, StatusError
 
 from .sourcecalls import Calls, Instance
@@ -83,8 +84,10 @@ class Sources(threading.Thread):
             run: Any = channel.stream_stream(RUN, simple.RunRequest.SerializeToString, simple.RunResponse.FromString)
             call = run(iter(up.get, None))
             silent, calls = _timer(FIRST_HEARTBEAT, call.cancel), Calls(self._makers, up.put)
+            silence = Silence(call.cancel)
             try:
                 for message in call:
+                    silence.heard()
                     if message.HasField("end"):
                         return message.end  # type: ignore[no-any-return]
                     if message.HasField("call"):
@@ -92,6 +95,7 @@ class Sources(threading.Thread):
                     if message.HasField("heartbeat"):
                         silent.cancel()
                         silent = _timer(message.heartbeat.timeout_ms / 1000, call.cancel)
+                        silence.limit(message.heartbeat.node_timeout_ms)
                         self._plan.ticket = message.heartbeat.ticket
                         self._nodes.add(list(message.heartbeat.addresses))
                         up.put(simple.RunRequest(heartbeat=simple.Heartbeat()))
@@ -99,6 +103,7 @@ class Sources(threading.Thread):
                         log.log(LEVELS.get(message.log.level, logging.INFO), "node %s: %s", address, message.log.text)
             finally:
                 silent.cancel()
+                silence.close()
                 calls.close()
                 up.put(None)
                 call.cancel()

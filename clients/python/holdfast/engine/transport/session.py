@@ -22,6 +22,7 @@ from holdfast.errors import Details
 
 from .channels import Channels
 from .nodes import Nodes
+from .silence import Silence
 
 RUN = "/holdfast.v1.OperatorService/Run"
 SESSION_TIMEOUT = 15.0  # seconds; used until Welcome supplies the real timeout
@@ -63,6 +64,7 @@ class Stream:
         heartbeat = threading.Thread(target=self._beat, name="holdfast-heartbeat", daemon=True)
         self._threads = [heartbeat]  # the threads that use the call, including gRPC's own
         self.call = run(self._requests())
+        self.silence = Silence(self.call.cancel)
         self.call.add_done_callback(lambda _: self._threads.append(threading.current_thread()))
         heartbeat.start()
 
@@ -85,6 +87,7 @@ class Stream:
 
     def end(self) -> None:
         self.ended.set()
+        self.silence.close()
         self.half_close()
         self.call.cancel()
         self._channels.release(self.address, self.channel)
@@ -92,6 +95,7 @@ class Stream:
     def leave(self) -> None:
         """Half-closes the stream, which ends once the host has received the pending messages (3.6)."""
         self.ended.set()
+        self.silence.close()
         self.half_close()
         threading.Thread(target=self._drain, name="holdfast-leave", daemon=True).start()
 
@@ -245,7 +249,7 @@ class Session:
         """Runs one stream until it ends. Returns normally if no further stream is needed."""
         hello = pb.Hello()
         hello.CopyFrom(self.hello)
-        hello.accepts_moves = hello.accepts_divided = hello.accepts_time = True
+        hello.accepts_moves = hello.accepts_divided = hello.accepts_time = hello.accepts_keep_alive = True
         if self.held.attempt:
             hello.resume.attempt = self.held.attempt
         self._assigning = None
@@ -281,6 +285,10 @@ class Session:
         """Handles one message from the host. Returns True after the last message."""
         kind = message.WhichOneof("message")
         body: Any = getattr(message, kind) if kind else None
+        stream.silence.heard()
+        if kind == "keep_alive":
+            stream.silence.limit(body.timeout_ms)
+            return False
         if kind == "watermark":
             self.notify(stream, kind, body)
         self._hand_over()

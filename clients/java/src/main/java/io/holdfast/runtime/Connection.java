@@ -9,6 +9,7 @@ import io.holdfast.simple.v1.*;
 import java.io.*;
 import java.util.*;
 import java.util.concurrent.*;
+import java.util.concurrent.atomic.AtomicLong;
 
 /** One stream to a node. Heartbeats are answered by gRPC's threads, and calls by a thread for each attempt. */
 final class Connection extends ClientCall.Listener<RunResponse> {
@@ -54,6 +55,7 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     private static final Set<Status.Code> REFUSALS =
             Set.of(Status.Code.UNAUTHENTICATED, Status.Code.PERMISSION_DENIED, Status.Code.UNIMPLEMENTED);
     private static final int CLOSE_SECONDS = 5;
+    private static final long TICK_MS = 200;
 
     /** The reason why the stream ended without an End message. */
     volatile String broken = "the node is silent";
@@ -68,6 +70,9 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     private boolean abandoned;
     private volatile long deadline;
     private volatile long timeoutMs = 10_000;
+    private volatile long nodeTimeoutMs;
+    /** The node's silence. It is counted in ticks, so that a pause of this JVM is not mistaken for one of the node. */
+    private final AtomicLong quietMs = new AtomicLong();
 
     Connection(Session session, ManagedChannel channel, String address, Metadata headers, Plan plan) {
         this.session = session;
@@ -94,9 +99,11 @@ final class Connection extends ClientCall.Listener<RunResponse> {
         try {
             for (long left = 1; left > 0; left = deadline - System.nanoTime()) {
                 try {
-                    return end.get(Math.min(left, TimeUnit.MILLISECONDS.toNanos(200)), TimeUnit.NANOSECONDS);
-                } catch (TimeoutException e) {
-                    continue; // a message may have moved the deadline
+                    return end.get(Math.min(left, TimeUnit.MILLISECONDS.toNanos(TICK_MS)), TimeUnit.NANOSECONDS);
+                } catch (TimeoutException e) { // a message may have moved the deadline
+                    if (nodeTimeoutMs > 0 && quietMs.addAndGet(TICK_MS) >= nodeTimeoutMs) {
+                        return null;
+                    }
                 }
             }
             return null;
@@ -152,12 +159,14 @@ final class Connection extends ClientCall.Listener<RunResponse> {
 
     @Override
     public void onMessage(RunResponse message) {
+        quietMs.set(0);
         switch (message.getMessageCase()) {
             case CALL -> dispatch(message.getCall());
             case FOUND -> found(message.getFound());
             case HEARTBEAT -> {
                 greeted = true;
                 timeoutMs = message.getHeartbeat().getTimeoutMs() > 0 ? message.getHeartbeat().getTimeoutMs() : timeoutMs;
+                nodeTimeoutMs = message.getHeartbeat().getNodeTimeoutMs();
                 session.heard(message.getHeartbeat());
                 deliverFor(message.getHeartbeat().getWorkingFor());
                 send(RunRequest.newBuilder().setHeartbeat(Heartbeat.getDefaultInstance()));
