@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -62,7 +63,27 @@ func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse
 			out = append(out, *f)
 		}
 	}
+	out = append(out, problems(answers, newest)...)
 	return append(out, versions(v)...)
+}
+
+// problems reports the resources that nodes cannot use. The leader knows those of all members. Without it, each node tells its own.
+func problems(answers []*holdfastv1.ClusterServiceDescribeResponse, newest *holdfastv1.ClusterServiceDescribeResponse) (out []finding) {
+	if newest.LeaderId == newest.NodeId {
+		answers = []*holdfastv1.ClusterServiceDescribeResponse{newest}
+	}
+	for _, a := range answers {
+		for _, m := range a.GetMembers() {
+			for _, p := range m.Problems {
+				level := levelWarning
+				if p.Warning {
+					level = levelNote
+				}
+				out = append(out, finding{level, strings.ToUpper(p.Resource), m.Name, view.Printable(p.Message), p.Remedy})
+			}
+		}
+	}
+	return out
 }
 
 // newestOf returns the view with the newest term, and prefers the view of a leader.

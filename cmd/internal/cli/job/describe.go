@@ -126,6 +126,9 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 	if v.CheckpointsHeld != "" {
 		a.WriteField(w, "", "%s", v.CheckpointsHeld)
 	}
+	if v.Problem != "" {
+		a.WriteField(w, "held up", "%s", view.Printable(v.Problem))
+	}
 	for _, g := range v.Guarantees {
 		a.WriteField(w, "sink", "%s: %s", g.OperatorUID, g.Text)
 	}

@@ -169,6 +169,9 @@ func (a *Commands) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
 		if j.Count() > 0 && (!j.ended || f.all || len(f.statuses) > 0) {
 			notes = append(notes, fmt.Sprintf("%s has dropped %s (%s); `holdfast describe` says where and why", j.Name, view.Plural(j.Count(), "record", "records"), j.Reasons()))
 		}
+		if j.Problem != "" {
+			notes = append(notes, fmt.Sprintf("%s is held up: %s", j.Name, view.Printable(j.Problem)))
+		}
 		if j.CheckpointsHeld != "" {
 			notes = append(notes, j.Name+": "+j.CheckpointsHeld)
 		}

@@ -25,8 +25,10 @@ type Job struct {
 	Restarts                  uint64 `json:"restarts"`
 	// CheckpointsHeld says why no periodic checkpoint begins, even though periodic checkpoints are enabled.
 	CheckpointsHeld string `json:"checkpoints_held,omitempty"`
-	Generation      uint32 `json:"generation,omitempty"`
-	Release         string `json:"release,omitempty"`
+	// Problem says why the job's output may be stuck although the job runs.
+	Problem    string `json:"problem,omitempty"`
+	Generation uint32 `json:"generation,omitempty"`
+	Release    string `json:"release,omitempty"`
 	// RecordsPerSecond and Lag describe the sources. They are set only in a list of jobs.
 	RecordsPerSecond *float64 `json:"records_per_second,omitempty"`
 	Lag              *int64   `json:"lag,omitempty"`
@@ -43,7 +45,7 @@ func JobOf(j *holdfastv1.JobSummary) Job {
 		CreatedMs: j.GetCreatedMs(), EndedMs: j.GetEndedMs(),
 		Subtasks: j.GetSubtasks(), SubtasksRunning: j.GetSubtasksRunning(),
 		LatestCompletedCheckpoint: j.GetLatestCompletedCheckpoint(), Restarts: j.GetRestarts(),
-		CheckpointsHeld: j.GetCheckpointsHeld(), Generation: j.GetGeneration(), Release: j.GetRelease(),
+		CheckpointsHeld: j.GetCheckpointsHeld(), Problem: j.GetProblem(), Generation: j.GetGeneration(), Release: j.GetRelease(),
 		RecordsPerSecond: j.RecordsPerSecond, Lag: j.Lag, Results: jobview.ResultsOf(j),
 		Dropped: Dropped{j.GetLate(), j.GetSkipped(), j.GetDeadLettered()},
 	}
