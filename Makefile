@@ -333,6 +333,10 @@ bench-sql: postgres ## SQL's latency and growth, Nexmark beside Flink (FLINK_LIB
 bench-languages: ## failover, and the cost of an idle and of a restored job, in each language: a quarter of an hour
 	go test -tags=full ./integration/generated -run='^$$' -bench=. -benchtime=1x -timeout=1h $(TEST_ARGS)
 
+.PHONY: bench-sick-node
+bench-sick-node: ## the pause in output when one node fails in each way; needs root: twenty minutes
+	scripts/bench-kafka.sh --exec go test -tags=full ./integration/e2e/sicknode -run='^$$' -bench=. -benchtime=1x -timeout=1h $(TEST_ARGS)
+
 .PHONY: bench-backlog
 bench-backlog: ## the time of a checkpoint after the output of 86,400 checkpoints has piled up: minutes
 	go test -tags=full ./integration/sinks -run='^$$' -bench=Checkpoint_Backlog -benchtime=1x $(TEST_ARGS)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # bench-kafka.sh NAME [FLAGS...] - the measurement NAME of holdfast bench with a Kafka of its own, which it takes
 # down again.
+# bench-kafka.sh --exec COMMAND... - runs the command instead, with the broker's address in HOLDFAST_TEST_KAFKA.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -25,6 +26,10 @@ done
 [ -n "$servers" ] || { cat "$dir/up.log" >&2; echo "bench-kafka.sh: no Kafka" >&2; exit 1; }
 name=${1:?usage: bench-kafka.sh NAME [FLAGS...]}
 shift
+if [ "$name" = --exec ]; then
+  HOLDFAST_TEST_KAFKA=$servers "$@"
+  exit
+fi
 # It has librdkafka among its readers.
 [ "$name" != intake ] || scripts/with-librdkafka.sh go build -o bin/holdfast-bench ./cmd/holdfast-bench
 bin/holdfast bench "$name" --bootstrap-servers "$servers" "$@"

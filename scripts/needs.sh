@@ -49,6 +49,7 @@ look() {
   [ "$goal" = all ] || return 0
   need 'root, to mount small disks and to install the packages' 'use a virtual machine' test "$(id -u)" = 0
   need 'mkfs.ext4, for a disk that hangs' 'apt-get install e2fsprogs' has mkfs.ext4
+  need 'nft, to cut one node off from a service' 'apt-get install nftables' has nft
   need 'Ruby with gRPC' 'apt-get install ruby ruby-grpc ruby-grpc-tools' eval 'ruby -rgrpc -e 0 && has protoc && has grpc_ruby_plugin'
   need Chromium 'apt-get install chromium fonts-liberation fonts-dejavu-core' has "${HOLDFAST_CHROMIUM:-chromium}"
   need 'micromamba, for the newest PostgreSQL and Kubernetes' 'see https://mamba.readthedocs.io' has micromamba

@@ -42,6 +42,8 @@ type Options struct {
 	// Env are more variables of processes, Flags more flags of them, and Roots more directories below which
 	// checkpoints of theirs may go.
 	Env, Flags, Roots []string
+	// Launcher returns the words of a command that prepares a node's process, and then becomes that process. It may be nil.
+	Launcher func(n Node) []string
 	// Files is for processes, of which earlier releases lack the flag: it lets jobs use Cluster.FilesDir.
 	Files bool
 	// Tune changes the configuration of a node in process before each start;

@@ -26,7 +26,8 @@ func Processes(t testing.TB, o Options) *Cluster {
 		env = append(env, fmt.Sprintf("HOLDFAST_STATE_KEEP_ENDED=%d ms", o.KeepState.Milliseconds()))
 	}
 	c := newCluster(t, o, func(c *Cluster) Backend {
-		return &processes{binary: binary, builds: map[int]string{}, dir: c.dir, security: c.security, flags: o.flags(), env: append(env, o.Env...), running: map[int]*Process{}, roots: o.Roots, files: o.Files, dataLimit: o.DataLimit}
+		return &processes{binary: binary, builds: map[int]string{}, dir: c.dir, security: c.security, flags: o.flags(), env: append(env, o.Env...), running: map[int]*Process{}, roots: o.Roots, files: o.Files, dataLimit: o.DataLimit,
+			launcher: o.Launcher}
 	})
 	c.SessionTimeout, c.ElectionTimeout = 15*time.Second, raftstore.DefaultConfig().HeartbeatTimeout
 	if o.SessionTimeout > 0 {
@@ -63,6 +64,7 @@ type processes struct {
 	roots []string
 	// dataLimit is RLIMIT_DATA, 0 for none.
 	dataLimit uint64
+	launcher  func(Node) []string
 
 	mu      sync.Mutex
 	running map[int]*Process
@@ -85,6 +87,10 @@ func (b *processes) Start(n Node, initialCluster string) error {
 		flags = append(slices.Clone(flags), b.security.flags(n.Name)...)
 	}
 	path, args := withDataLimit(b.dataLimit, b.build(n))
+	if b.launcher != nil {
+		words := b.launcher(n)
+		path, args = words[0], slices.Concat(words[1:], []string{path}, args)
+	}
 	if b.files {
 		args = append(args, "--connector-allowed-roots", "file://"+filesDir(b.dir))
 	}

@@ -184,6 +184,9 @@ var scenarioGroups = []group{
 		tests: "^Test(Tutorial_EveryStep|Connectors_RowsAreWrittenOnceThroughKills)$", subtests: list("Go", "Python", "Java", "TypeScript"),
 	},
 	{name: "e2e", packages: list("integration/e2e/brokers"), tests: "^TestBrokers_Matrix$", subtests: list("Oldest", "Newest"), needs: cluster},
+	{
+		name: "sick-node", packages: list("integration/e2e/sicknode"), needs: cluster, flags: list("-parallel=3"), limit: time.Hour,
+	},
 	{name: "e2e", packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
 	{
 		name: "examples", packages: list("integration/e2e/cookbook"), tests: "^TestLastRelease_", flags: list("-parallel=4"),
