@@ -33,7 +33,7 @@ var publicFields = map[protoreflect.Name]string{
 	"StateBackend":            "name options",
 
 	// A running job. A sink's problem identifies a record only by its number, and checkpoints_held quotes that problem.
-	"JobSummary":          "job_id name submission_id checkpoints_held release",
+	"JobSummary":          "job_id name submission_id checkpoints_held release problem",
 	"ResultStatus":        "state",
 	"ViewStatus":          "name mode state",
 	"JobEvent":            "text",
