@@ -51,6 +51,27 @@ func TestSickNode(t *testing.T) {
 	}
 }
 
+// TestEachWorkload is a sample of the matrix that needs no root.
+func TestEachWorkload(t *testing.T) {
+	for _, row := range []string{
+		"go.host.frozen", "python.host.no-clients", "java.host.frozen", "typescript.host.isolated", "sql.leader-and-host.isolated", "view.host.killed",
+	} {
+		t.Run(row, func(t *testing.T) {
+			t.Parallel()
+			w, role, f := parseRow(row)
+			t.Logf("the output paused for %.1f s", survive(t, w, role, f).Seconds())
+		})
+	}
+}
+
+// parseRow takes the name of a subtest of TestSickNode apart.
+func parseRow(row string) (w workload, role string, f fault) {
+	parts := strings.Split(row, ".")
+	w = workloads[slices.IndexFunc(workloads, func(w workload) bool { return w.name == parts[0] })]
+	f = faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == parts[2] })]
+	return w, parts[1], f
+}
+
 // BenchmarkPause reports the longest time without committed output, as the median of five new clusters.
 func BenchmarkPause(b *testing.B) {
 	for _, row := range []string{
@@ -59,13 +80,11 @@ func BenchmarkPause(b *testing.B) {
 		"go.host.service-hangs", "view.host.service-hangs", "sql.host.service-refuses", "python.host.disk-full", "sql.host.disk-hangs",
 		"go.host.storage-read-only",
 	} {
-		parts := strings.Split(row, ".")
-		w := workloads[slices.IndexFunc(workloads, func(w workload) bool { return w.name == parts[0] })]
-		f := faults[slices.IndexFunc(faults, func(f fault) bool { return f.name == parts[2] })]
+		w, role, f := parseRow(row)
 		b.Run(row, func(b *testing.B) {
 			var pauses []time.Duration
 			for range 5 {
-				b.Run("turn", func(b *testing.B) { pauses = append(pauses, survive(b, w, parts[1], f)) })
+				b.Run("turn", func(b *testing.B) { pauses = append(pauses, survive(b, w, role, f)) })
 			}
 			slices.Sort(pauses)
 			b.Run("all", func(b *testing.B) {
