@@ -218,6 +218,10 @@ func (s *Server) ownProblems() (out []*holdfastv1.NodeProblem) {
 			out = append(out, p)
 		}
 	}
+	for _, p := range s.certificateProblems() {
+		p.Message = s.node.Name() + ": " + p.Message
+		out = append(out, p)
+	}
 	return out
 }
 

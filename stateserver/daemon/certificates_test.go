@@ -9,9 +9,10 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/tlstest"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-func TestCertificates_ExpiryIsAMetric(t *testing.T) {
+func TestCertificates_ExpiryIsAMetricAndInTheStatus(t *testing.T) {
 	dir, ca, ends := t.TempDir(), tlstest.NewCA(t, "ca"), time.Now().Add(time.Hour)
 	cert, key := ca.Write(dir, "n1", tlstest.Leaf{Name: "n1", Hosts: []string{"n1.node.holdfast"}, NotAfter: ends})
 	roots := tlstest.WriteFile(t, filepath.Join(dir, "ca.crt"), ca.PEM)
@@ -28,4 +29,9 @@ func TestCertificates_ExpiryIsAMetric(t *testing.T) {
 			return strings.Contains(body, want)
 		})
 	}
+	await.Until(t, await.Patience(), "a warning in the status", func() bool {
+		status, _ := holdfastv1.NewClusterServiceClient(d.server.Local()).Describe(t.Context(), &holdfastv1.ClusterServiceDescribeRequest{})
+		members := status.GetMembers()
+		return len(members) == 1 && len(members[0].Problems) == 1 && members[0].Problems[0].Resource == "certificate" && members[0].Problems[0].Warning
+	})
 }
