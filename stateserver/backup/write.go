@@ -21,6 +21,10 @@ import (
 // savepointsAtOnce limits the concurrent savepoints, so that the exporter has capacity left for checkpoints.
 const savepointsAtOnce = 4
 
+// A savepoint that fails is tried again for savepointPatience, but for at most a tenth of the interval. Its job may be restarting, and the
+// next backup may be a day away.
+const savepointPatience, savepointPause = time.Minute, time.Second
+
 // write writes one backup. If one job's savepoint fails, the savepoints of the other jobs are still written.
 func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
 	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
@@ -36,7 +40,7 @@ func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b
 	group.SetLimit(savepointsAtOnce)
 	for i, j := range jobs {
 		group.Go(func() error {
-			path, err := s.savepoint(ctx, j.Name, dir.url(b.name))
+			path, err := s.savepointWithRetries(ctx, j.Name, dir.url(b.name))
 			b.Savepoints[i].Path = path
 			if err != nil {
 				b.Savepoints[i].Error = grpcstatus.Convert(err).Message()
@@ -102,6 +106,22 @@ func (s *Schedule) jobsOnHosts() (jobs []*holdfastv1.JobSummary) {
 		}
 	})
 	return jobs
+}
+
+// savepointWithRetries takes a savepoint of a job, or returns the error of the last try.
+func (s *Schedule) savepointWithRetries(ctx context.Context, job, directory string) (string, error) {
+	deadline := time.Now().Add(min(savepointPatience, s.cfg.Settings.Interval/10))
+	for {
+		path, err := s.savepoint(ctx, job, directory)
+		if err == nil || time.Until(deadline) < savepointPause {
+			return path, err
+		}
+		select {
+		case <-time.After(savepointPause):
+		case <-ctx.Done():
+			return "", ctx.Err()
+		}
+	}
 }
 
 // `savepoint` takes a savepoint of a job. It waits for at most the job's checkpoint timeout.
