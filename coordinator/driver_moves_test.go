@@ -88,6 +88,7 @@ func (c *crowd) move(from string, m *internalv1.StreamMove) {
 		}
 		c.streams[from] = append(append([]*internalv1.OperatorStream{}, c.streams[from][:i]...), c.streams[from][i+1:]...)
 		v, holds := c.M.SubtaskOfSession(s.SessionId)
+		s = proto.CloneOf(s) // the driver still has the old stream in a report
 		s.SessionId += "'"
 		// The leader hears of the new stream once it is settled what becomes of the attempt.
 		defer func() { c.streams[m.Address] = append(c.streams[m.Address], s) }()
