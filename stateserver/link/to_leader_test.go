@@ -37,6 +37,7 @@ var anyNode = map[string]string{
 	holdfastv1.StateService_DescribeSnapshot_FullMethodName: "it is about files that every node reaches",
 	holdfastv1.StateService_VerifySnapshot_FullMethodName:   "it is about files that every node reaches",
 	holdfastv1.ClusterService_Describe_FullMethodName:       "it is about the node that is asked",
+	holdfastv1.ClusterService_RecoverCluster_FullMethodName: "it is about the node that is asked, and there is no leader",
 	holdfastv1.ClusterService_VerifyReplicas_FullMethodName: "it asks every node for its hash at one index",
 	holdfastv1.AccessService_WhoAmI_FullMethodName:          "it is about the node that is asked",
 	holdfastv1.AccessService_GetRules_FullMethodName:        "it catches up first",
