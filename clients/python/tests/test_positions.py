@@ -126,6 +126,30 @@ def test_records_that_cannot_be_read_are_named(fake, source):
         read(reader, "a", "b")
 
 
+def test_truncated_partition_is_fetched_before_the_seek(fake, source):
+    class Slow:
+        """A consumer whose first seek comes after the broker's answer."""
+
+        def __init__(self, consumer):
+            self.consumer, self.delays = consumer, [2.0]
+
+        def __getattr__(self, name):
+            return getattr(self.consumer, name)
+
+        def seek(self, partition):
+            time.sleep(self.delays.pop() if self.delays else 0)
+            self.consumer.seek(partition)
+
+    broker = fake()
+    broker.create("t")
+    broker.write("t", "a", "b", "c", "d")
+    broker.do("cut", "t", 0, 2)
+    reader = source(broker).open()
+    reader._consumer = Slow(reader._consumer)
+    reader._assign([split(4, 0)])
+    assert gap(reader) == ("truncated", 4, 2)
+
+
 @pytest.mark.parametrize("later", [False, True])
 def test_truncated_partition(fake, source, caplog, later):
     broker = fake()

@@ -28,6 +28,7 @@ LOOK_EVERY = 0.1  # s
 CALM_AFTER, CALM_POLL = 5.0, 0.5  # after so many seconds without records, a poll waits this long for one
 WATCH_EVERY = 3.0  # seconds between checks that the topics are the same and Kafka is back
 CONFIRM_WITHIN = 1.0  # seconds that a checkpoint waits for the ids of the topics
+SEEK_TRIES = 10
 BATCH_BYTES = 16 << 20  # the approximate size limit of one poll
 OUT_OF_RANGE = (KafkaError._AUTO_OFFSET_RESET, KafkaError.OFFSET_OUT_OF_RANGE)
 UNREADABLE = (  # librdkafka skips the batch after some of these errors, and retries the other errors forever
@@ -91,12 +92,20 @@ class Reader:
 
     def _read_from(self, split: pb.Split, offset: int, epoch: int) -> None:
         """Assigns a split. librdkafka uses the epoch to check that the leader has the same records before the offset."""
-        partition = TopicPartition(split.topic, split.partition, offset)
-        if epoch >= 0:
-            partition = TopicPartition(split.topic, split.partition, offset, leader_epoch=epoch)
-        self._consumer.incremental_assign([partition])
-        if epoch >= 0:
-            self._consumer.seek(partition)
+        if epoch < 0:
+            self._consumer.incremental_assign([TopicPartition(split.topic, split.partition, offset)])
+            return
+        partition = TopicPartition(split.topic, split.partition, offset, leader_epoch=epoch)
+        for tries_left in reversed(range(SEEK_TRIES)):
+            self._consumer.incremental_assign([partition])
+            try:
+                self._consumer.seek(partition)
+                return
+            except KafkaException as error:
+                # If a fetch has already found the offset out of range, librdkafka has stopped the partition and refuses to seek.
+                if error.args[0].code() != KafkaError._STATE or not tries_left:
+                    raise
+            self._consumer.incremental_unassign([partition])
 
     def poll(self, most: int) -> Batch:
         """Reads the available records, or waits a moment for some."""
