@@ -153,6 +153,12 @@ class HostStream:
         while kind == "input_processed" and message and message.HasField("sink_output"):
             self.early_output.append(message.sink_output)
             message = self.received.get(timeout=DEADLINE)
+        early_times = []  # it may also report the times of records before it sends their output
+        while kind == "sink_output" and message and message.HasField("source_times"):
+            early_times.append(message)
+            message = self.received.get(timeout=DEADLINE)
+        with self.received.mutex:
+            self.received.queue.extendleft(reversed(early_times))
         got = message.WhichOneof("message") if message else "the end"
         assert got == kind, f"{got} came, and {kind} was expected: {message}"
         return getattr(message, kind)
