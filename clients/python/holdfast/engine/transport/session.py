@@ -256,6 +256,7 @@ class Session:
         stream = self.stream = Stream(address, self.nodes.channels, hello, self.beat)
         try:
             for message in stream.call:
+                stream.silence.heard()
                 if self._handle(stream, message):
                     stream.end()
                     return
@@ -285,7 +286,6 @@ class Session:
         """Handles one message from the host. Returns True after the last message."""
         kind = message.WhichOneof("message")
         body: Any = getattr(message, kind) if kind else None
-        stream.silence.heard()
         if kind == "keep_alive":
             stream.silence.limit(body.timeout_ms)
             return False
