@@ -53,7 +53,7 @@ func (s *silence) count(ctx context.Context, end context.CancelCauseFunc) {
 // then spend seconds on saying goodbye.
 func hangUp(ctx context.Context, conn io.Closer) {
 	if errors.Is(context.Cause(ctx), errSilent) {
-		go conn.Close()
+		go func() { _ = conn.Close() }()
 		return
 	}
 	_ = conn.Close() // the stream has ended
