@@ -9,7 +9,7 @@ import (
 // meaning (DESIGN.md, "Timers").
 func (view *View) ClockMs() int64 { return view.clockMs }
 
-// advanceClock takes the reading of a command. A new leader's first readings may be a little behind, and the clock then stands still.
+// advanceClock moves the cluster's clock to the time in a command. It never moves back, although a new leader may be a little behind.
 func (m *Machine) advanceClock(c *internalv1.Command) {
 	if m.Has(feature.ClusterClock) {
 		m.clockMs = max(m.clockMs, c.GetClockMs())

@@ -129,7 +129,7 @@ func (s *site) join(machine string) {
 
 var remote = regexp.MustCompile(`root@\S+:/`)
 
-// here translates a text of the manual for this site. Paths are those of the given machine.
+// `here` adapts a text of the manual to this test's cluster, with the paths of the given machine.
 func (s *site) here(machine, text string) string {
 	pairs := []string{
 		"/etc/holdfast", s.path(machine, "etc"), "/var/lib/holdfast", s.path(machine, "data"), "s3://my-bucket", "file://" + s.top + "/bucket",

@@ -247,7 +247,7 @@ func (p *Port) HeldBackBy() string {
 	return p.inletName(p.in.time.least.HeldBackBy())
 }
 
-// DataTimeHeldBackBy is like HeldBackBy, for data time while that is behind the watermark.
+// DataTimeHeldBackBy names the input that keeps data time behind the watermark, in the form of HeldBackBy.
 func (p *Port) DataTimeHeldBackBy() string {
 	if p.in == nil || p.in.time == nil {
 		return ""

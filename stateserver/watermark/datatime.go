@@ -14,7 +14,7 @@ type dataTime struct {
 	last  time.Time
 	// See Least.HoldAtEnds.
 	holdsAtEnds bool
-	// `slowest` is the input that kept data time behind the watermark at the last move, or -1.
+	// `slowest` is the input that kept data time behind the watermark when time last advanced, or -1.
 	slowest int
 }
 

@@ -28,7 +28,7 @@ type Run struct {
 	JobName      string       `json:"job_name,omitempty"`
 	JobID        string       `json:"job_id,omitempty"`
 	Processes    []RunProcess `json:"processes"`
-	// Pid is that of the run itself. Restarts is set if the run always replaces a process that dies, and ReplacesSilent if it also
+	// Pid is the process id of `holdfast run`. Restarts is set if it always replaces a process that dies, and ReplacesSilent if it also
 	// replaces one that hangs. Releases up to 0.5.0 recorded none of these.
 	Pid            int  `json:"pid,omitempty"`
 	Restarts       bool `json:"restarts,omitempty"`

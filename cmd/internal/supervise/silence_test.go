@@ -40,7 +40,7 @@ func hang(mode string) {
 	<-time.After(10 * time.Minute)
 }
 
-// silentRun supervises a worker behind a shell, and plays the cluster.
+// silentRun supervises a worker that a shell has started, and answers in place of the cluster.
 type silentRun struct {
 	recorder
 	*Supervisor
