@@ -134,8 +134,10 @@ func (f *forest) announce() error {
 	return nil
 }
 
-// missing returns the first page on the way to each place that is not in memory. A root counts as an inner page.
+// missing returns the first page on the way to each place that is not in memory. A root counts as an inner page. The leaves end with
+// those that trees will probably need later, because they are being passed in order.
 func (f *forest) missing(refs []Ref) (inner, leaves []uint64) {
+	var later []uint64
 	var last *tree
 	var low, high place
 	for _, r := range refs {
@@ -151,6 +153,9 @@ func (f *forest) missing(refs []Ref) (inner, leaves []uint64) {
 			low, high = p.bounds(index, low, high)
 			id = p.child(index)
 			isLeaf = p.level == 1
+			if isLeaf && f.pages[id] == nil {
+				later = t.appendLeavesAhead(later, branch{p, index})
+			}
 		}
 		switch {
 		case f.pages[id] != nil:
@@ -160,7 +165,7 @@ func (f *forest) missing(refs []Ref) (inner, leaves []uint64) {
 			inner = append(inner, id)
 		}
 	}
-	return inner, leaves
+	return inner, append(leaves, later...)
 }
 
 func (f *forest) expectPages(states pageStates, ids []uint64) {

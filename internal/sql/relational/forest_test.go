@@ -139,3 +139,28 @@ func TestForest_SmallChangesWriteLittle(t *testing.T) {
 		t.Errorf("each change has written %d bytes", each)
 	}
 }
+
+func TestForest_ChangesInOrderAnnounceTheLeavesAhead(t *testing.T) {
+	const rows = 20_000
+	host := newPageHost(64 << 20)
+	f := host.open(t)
+	var keys [][]byte
+	for row := range rows {
+		keys = append(keys, fmt.Appendf(nil, "%08d", row))
+		require.NoError(t, f.put(keys[row], nil, make([]byte, 100), false))
+	}
+	require.NoError(t, f.store())
+	mostAnnounced := func(step int) (most int) {
+		f = host.open(t)
+		for row := 0; row < rows; row += step {
+			_, leaves := f.missing([]Ref{{Key: keys[row]}})
+			most = max(most, len(leaves))
+			_, err := f.Get(keys[row], nil)
+			require.NoError(t, err)
+		}
+		return most
+	}
+	if dense, sparse := mostAnnounced(1), mostAnnounced(1000); dense != aheadPages/2 || sparse != 1 {
+		t.Errorf("a key announces up to %d leaves if all keys are read, and %d if few are", dense, sparse)
+	}
+}

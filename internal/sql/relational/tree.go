@@ -271,3 +271,15 @@ func (t *tree) readAhead(only []byte) error {
 	}
 	return t.readAll(ids)
 }
+
+// appendLeavesAhead appends the leaves after a child, if that child directly follows the path's leaf. A reading of a table passes all trees
+// side by side, so each batch would otherwise fetch a few single leaves.
+func (t *tree) appendLeavesAhead(ids []uint64, next branch) []uint64 {
+	if len(t.path) < 2 || t.path[len(t.path)-2] != (branch{next.page, next.index - 1}) {
+		return ids
+	}
+	for i := next.index + 1; i < min(len(next.cells), next.index+aheadPages/2); i++ {
+		ids = append(ids, next.child(i))
+	}
+	return ids
+}
