@@ -24,6 +24,13 @@ type LinkingFiles interface {
 	Link(ctx context.Context, local, name, format string, shared bool) (*holdfastv1.StateHandle, error)
 }
 
+// InliningFiles is a Files that puts the content of small files into their handles, which every later checkpoint must then repeat.
+type InliningFiles interface {
+	Files
+	// NoInline returns the same Files, except that it stores even small files separately, if its storage can.
+	NoInline() Files
+}
+
 // Viewer is a Backend that can look keys up in a snapshot without reading the whole snapshot.
 type Viewer interface {
 	// View opens a snapshot as a State that supports only Get, Scan and Close. ctx bounds the opening, and spec.Lifetime the reads.

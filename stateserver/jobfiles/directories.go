@@ -125,11 +125,25 @@ type Files struct {
 
 // Create implements [backend.Files].
 func (f *Files) Create(ctx context.Context, name, format string, shared bool) (backend.Writer, error) {
+	return f.create(ctx, name, format, shared, f.Threshold)
+}
+
+func (f *Files) create(ctx context.Context, name, format string, shared bool, threshold int64) (backend.Writer, error) {
 	path, err := f.pathOf(name, shared)
 	if err != nil {
 		return nil, err
 	}
-	return &handleWriter{ctx: ctx, f: f, w: storage.CreateHandle(ctx, f.s, path, f.Threshold), h: &holdfastv1.StateHandle{Name: name, Format: format}}, nil
+	return &handleWriter{ctx: ctx, f: f, w: storage.CreateHandle(ctx, f.s, path, threshold), h: &holdfastv1.StateHandle{Name: name, Format: format}}, nil
+}
+
+// NoInline implements [backend.InliningFiles].
+func (f *Files) NoInline() backend.Files { return separateFiles{f} }
+
+type separateFiles struct{ *Files }
+
+// Create implements [backend.Files].
+func (f separateFiles) Create(ctx context.Context, name, format string, shared bool) (backend.Writer, error) {
+	return f.create(ctx, name, format, shared, 0)
 }
 
 // pathOf returns the name in the storage for a new part of a snapshot.

@@ -24,6 +24,7 @@ func (s *State) Apply(sections []keyedstate.Section, nowMs int64) error {
 	if err := s.admit(sections, nowMs); err != nil {
 		return err
 	}
+	s.noteSections(sections)
 	if err := s.commit(); err != nil {
 		return err
 	}

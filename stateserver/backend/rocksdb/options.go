@@ -56,6 +56,7 @@ func tuneForFewChanges(o *pebble.Options) {
 	// A level that is a single table overlaps all of the next level, so the upper levels have small tables. The others have large ones,
 	// because each checkpoint's manifest lists all tables for each operator.
 	o.TargetFileSizes = [...]int64{8 << 20, 4 << 20, 4 << 20, 8 << 20, 8 << 20, 16 << 20, 16 << 20}
+	o.Experimental.LevelMultiplier = 32 // a load is copied once for each level in which it meets older rows
 	o.Experimental.MultiLevelCompactionHeuristic = pebble.NoMultiLevel{}
 	// An update is a deletion and an insertion, so only a block with hardly anything but deletions asks for a compaction.
 	o.Experimental.NumDeletionsThreshold = math.MaxInt

@@ -24,6 +24,10 @@ type snapshot struct {
 	release sync.Once
 }
 
+// After a snapshot with more than mostInlineTables inline tables, the next one stores them as files. A load leaves hundreds of small tables,
+// which every checkpoint would otherwise copy into the Raft log.
+const mostInlineTables = 32
+
 // Write implements backend.Snapshot.
 func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backend.Base, incremental bool) ([]*holdfastv1.StateHandle, error) {
 	s, c := sn.s, sn.c
@@ -49,10 +53,13 @@ func (sn *snapshot) Write(ctx context.Context, files backend.Files, base *backen
 		handles[len(c.tables)], err = writeMeta(ctx, files, c.meta)
 		return err
 	})
-	inBase := byHash(base)
+	inBase, tableFiles := byHash(base), files
+	if inlining, ok := files.(backend.InliningFiles); ok && incremental && inlineTables(base) > mostInlineTables {
+		tableFiles = inlining.NoInline()
+	}
 	for i, t := range c.tables {
 		g.Go(func() (err error) {
-			handles[i], err = s.writeTable(ctx, files, t, inBase, incremental)
+			handles[i], err = s.writeTable(ctx, tableFiles, t, inBase, incremental)
 			return err
 		})
 	}
@@ -94,6 +101,19 @@ func byHash(base *backend.Base) map[string]*holdfastv1.StateHandle {
 		}
 	}
 	return files
+}
+
+// inlineTables returns the number of tables whose content is in the handles of a base snapshot.
+func inlineTables(base *backend.Base) (count int) {
+	if base == nil {
+		return 0
+	}
+	for _, h := range base.Handles {
+		if h.GetFile() == "" && h.GetName() != metaName {
+			count++
+		}
+	}
+	return count
 }
 
 // writeTable returns the handle of a table in a checkpoint. The handle refers to a file of the base snapshot, to an early upload,

@@ -70,10 +70,8 @@ func (s *State) openTree(t *tree) error {
 	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, memTable, s.baseLevel()
 	if s.fewChanges {
 		tuneForFewChanges(o)
-		t.loading = newLoading()
-		o.Experimental.CompactionScheduler = t.loading
-		o.Levels[1].Compression = o.Levels[0].Compression // the lower levels take it from there
-		o.Levels[0].Compression = t.loading.compression
+		t.loading = newLoading(&s.cfg)
+		t.loading.configure(o)
 	}
 	o.ReadOnly, o.DisableTableStats = s.readOnly && t.restored, s.readOnly
 	t.readerOptions, t.room = readerOptions(o), newRoom(memTable)
