@@ -126,5 +126,7 @@ const (
 	EndedRollbacks    Feature = 14 // a job with builds does not keep the state that it has taken over
 	RemovedPartitions Feature = 14 // a SQL job removes the rows of a dropped partition without reading its table again
 
+	FileLists Feature = 14 // a checkpoint's manifest lists the files of a chain once
+
 	SQLEvents Feature = 14 // a plan writes each appended row in order, and has first copies, times to live and the time of processing
 )

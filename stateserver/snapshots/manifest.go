@@ -114,9 +114,13 @@ func WriteNative(ctx context.Context, to Target, snap *coordinator.Snapshot, src
 	return writeManifest(ctx, to, snap, src, nativeManifest(snap, to))
 }
 
+// mostRepeatedFiles is the longest list of files that each operator of a chain repeats, so that earlier releases can read small checkpoints.
+const mostRepeatedFiles = 64
+
 // nativeManifest builds the manifest that WriteNative writes, without the output.
 func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMetadata {
 	m := manifestOf(snap, to)
+	listedBy := map[uint64]string{} // for each subtask, the operator to whose files the others refer
 	for _, op := range m.Operators {
 		v := vertexOf(snap, op.Operator.Uid)
 		ids := []*holdfastv1.StateId(nil)
@@ -128,11 +132,15 @@ func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.Checkpoin
 		}
 		for i := range v.Subtasks {
 			s := subtaskOf(snap, v, i, len(ids) > 0)
-			if x := nativeSnapshot(snap, v.Subtasks[i].ID, ids); x != nil {
+			id := v.Subtasks[i].ID
+			if x := nativeSnapshot(snap, id, ids, listedBy[id]); x != nil {
 				s.Snapshots = append(s.Snapshots, x)
+				if to.FileLists && len(x.Files) > mostRepeatedFiles {
+					listedBy[id] = op.Operator.Uid
+				}
 			}
 			if len(op.Operator.OperatorStates) > 0 {
-				s.OperatorState = nativeOperatorState(coordinator.OperatorStatePart(ackOf(snap, v.Subtasks[i].ID).GetHandles()), op.Operator.Uid)
+				s.OperatorState = nativeOperatorState(coordinator.OperatorStatePart(ackOf(snap, id).GetHandles()), op.Operator.Uid)
 			}
 			op.Subtasks = append(op.Subtasks, s)
 		}
@@ -144,8 +152,9 @@ func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.Checkpoin
 	return m
 }
 
-// nativeSnapshot returns the snapshot that a subtask acknowledged, or nil if the subtask had no state.
-func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv1.StateId) *holdfastv1.StateSnapshot {
+// nativeSnapshot returns the snapshot that a subtask acknowledged, or nil if the subtask had no state. Unless filesOf is empty, it
+// names the operator that lists the files.
+func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv1.StateId, filesOf string) *holdfastv1.StateSnapshot {
 	handles := coordinator.BackendParts(ackOf(snap, subtask).GetHandles())
 	if len(handles) == 0 || len(ids) == 0 {
 		return nil
@@ -156,6 +165,10 @@ func nativeSnapshot(snap *coordinator.Snapshot, subtask uint64, ids []*holdfastv
 	}
 	for _, id := range ids {
 		x.States, x.StateIds = append(x.States, id.StateName), append(x.StateIds, id.Id)
+	}
+	if filesOf != "" {
+		x.FilesOf = filesOf
+		return x
 	}
 	for _, h := range handles {
 		f := &holdfastv1.SnapshotFile{Name: h.Name, Handle: contentOf(h)}

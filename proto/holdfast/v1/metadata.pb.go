@@ -1005,7 +1005,10 @@ type StateSnapshot struct {
 	// in the snapshot belong to other operators of the chain.
 	StateIds []uint32 `protobuf:"varint,5,rep,packed,name=state_ids,json=stateIds,proto3" json:"state_ids,omitempty"`
 	// The snapshot contains lists or maps that are stored entry by entry, so some of its keys are not the job's keys.
-	Divided       bool `protobuf:"varint,20,opt,name=divided,proto3" json:"divided,omitempty"`
+	Divided bool `protobuf:"varint,20,opt,name=divided,proto3" json:"divided,omitempty"`
+	// The uid of an earlier operator of the chain. If it is set, `files` is empty, and the snapshot has the files that this
+	// operator lists for the subtask with the same index. Only checkpoints of format 5 use it.
+	FilesOf       string `protobuf:"bytes,21,opt,name=files_of,json=filesOf,proto3" json:"files_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1080,6 +1083,13 @@ func (x *StateSnapshot) GetDivided() bool {
 		return x.Divided
 	}
 	return false
+}
+
+func (x *StateSnapshot) GetFilesOf() string {
+	if x != nil {
+		return x.FilesOf
+	}
+	return ""
 }
 
 // OperatorStates is the operator state of one subtask, in the order of the job's
@@ -1710,14 +1720,15 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\rkey_group_end\x18\x03 \x01(\rR\vkeyGroupEnd\x12#\n" +
 	"\rfencing_token\x18\x04 \x01(\x04R\ffencingToken\x128\n" +
 	"\tsnapshots\x18\x05 \x03(\v2\x1a.holdfast.v1.StateSnapshotR\tsnapshots\x12;\n" +
-	"\x0eoperator_state\x18\x06 \x01(\v2\x14.holdfast.v1.ContentR\roperatorState\"\xc1\x01\n" +
+	"\x0eoperator_state\x18\x06 \x01(\v2\x14.holdfast.v1.ContentR\roperatorState\"\xdc\x01\n" +
 	"\rStateSnapshot\x12\x16\n" +
 	"\x06format\x18\x01 \x01(\tR\x06format\x12\x16\n" +
 	"\x06states\x18\x02 \x03(\tR\x06states\x12/\n" +
 	"\x05files\x18\x03 \x03(\v2\x19.holdfast.v1.SnapshotFileR\x05files\x12\x18\n" +
 	"\abackend\x18\x04 \x01(\tR\abackend\x12\x1b\n" +
 	"\tstate_ids\x18\x05 \x03(\rR\bstateIds\x12\x18\n" +
-	"\adivided\x18\x14 \x01(\bR\adivided\"K\n" +
+	"\adivided\x18\x14 \x01(\bR\adivided\x12\x19\n" +
+	"\bfiles_of\x18\x15 \x01(\tR\afilesOf\"K\n" +
 	"\x0eOperatorStates\x129\n" +
 	"\x06states\x18\x01 \x03(\v2!.holdfast.v1.OperatorStateContentR\x06states\"\x8f\x01\n" +
 	"\x14OperatorStateContent\x12!\n" +

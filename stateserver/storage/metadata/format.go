@@ -19,8 +19,9 @@ const (
 	// formatVersion is the newest version of the manifest format, which covers both the framing and the meaning of the fields. A
 	// manifest is written with the lowest version that can express its content. Version 2 is needed if a state has migrations,
 	// which prefix each of the state's values with a version, or if records were in flight. Version 3 is needed if lists or maps
-	// are stored by entry. Version 4 is needed if a sink is gathered or has packs.
-	formatVersion = 4
+	// are stored by entry. Version 4 is needed if a sink is gathered or has packs. Version 5 is needed if an operator refers to the
+	// files of another one.
+	formatVersion = 5
 
 	frameSize = len(magic) + 4 + 8 // before the payload
 
@@ -50,6 +51,9 @@ func Encode(m *holdfastv1.CheckpointMetadata) ([]byte, error) {
 }
 
 func versionOf(m *holdfastv1.CheckpointMetadata) uint32 {
+	if refersToFileLists(m) {
+		return 5
+	}
 	if HasGatheredOrPacked(m) {
 		return 4
 	}
@@ -110,6 +114,9 @@ func Decode(b []byte) (*holdfastv1.CheckpointMetadata, error) {
 		return corrupt("its payload is not valid metadata: %v", err)
 	}
 	if err := Check(m); err != nil {
+		return corrupt("it contradicts itself: %v", err)
+	}
+	if err := resolveFileLists(m); err != nil {
 		return corrupt("it contradicts itself: %v", err)
 	}
 	return m, nil

@@ -146,7 +146,7 @@ func TestDecode_Table(t *testing.T) {
 		{"another file", change(func(b []byte) []byte { b[0] = 'X'; return b }), storage.ErrCorrupt, `corrupt: it is not a manifest: it does not begin with "HOLDFAST"`},
 		{"flipped payload", change(func(b []byte) []byte { b[60] ^= 1; return b }), storage.ErrCorrupt, "corrupt: its checksum is wrong: the file was changed or damaged"},
 		{"flipped checksum", change(func(b []byte) []byte { b[len(b)-1] ^= 1; return b }), storage.ErrCorrupt, "its checksum is wrong"},
-		{"newer", change(func(b []byte) []byte { binary.LittleEndian.PutUint32(b[8:], 5); return b }), metadata.ErrNewer, "newer format: it has format version 5, and this release reads up to 4; use the release that wrote it, or a newer one"},
+		{"newer", change(func(b []byte) []byte { binary.LittleEndian.PutUint32(b[8:], 6); return b }), metadata.ErrNewer, "newer format: it has format version 6, and this release reads up to 5; use the release that wrote it, or a newer one"},
 	} {
 		_, err := metadata.Decode(c.b)
 		if !errors.Is(err, c.kind) || !strings.Contains(err.Error(), c.text) {
@@ -184,6 +184,31 @@ func TestEncode_DividedNeedsFormat3(t *testing.T) {
 	m.Operators[0].Subtasks[0].Snapshots[0].Divided = true
 	if b, err := metadata.Encode(m); err != nil || b[8] != 3 {
 		t.Fatalf("format version %d (%v), want 3", b[8], err)
+	}
+}
+
+// An older release would find no state for an operator that refers to the files of another.
+func TestEncode_ReferencesToFilesNeedFormat5(t *testing.T) {
+	m := manifest(checkpoint, fileOf("", storage.FileHandle{Path: "shared/a", Size: 1}, true))
+	second := proto.CloneOf(m.Operators[0])
+	second.Operator.Uid = "second"
+	m.Operators = append(m.Operators, second)
+	want := proto.CloneOf(m)
+	snapshot := second.Subtasks[0].Snapshots[0]
+	snapshot.Files = nil
+	snapshot.FilesOf = "source"
+	b, err := metadata.Encode(m)
+	if err != nil || b[8] != 5 {
+		t.Fatalf("format version %d (%v), want 5", b[8], err)
+	}
+	if got, err := metadata.Decode(b); err != nil || !proto.Equal(got, want) {
+		t.Errorf("got %v (%v), want %v", got, err, want)
+	}
+	snapshot.FilesOf = "missing"
+	b, err = metadata.Encode(m)
+	require.NoError(t, err)
+	if _, err := metadata.Decode(b); !errors.Is(err, storage.ErrCorrupt) {
+		t.Errorf("a reference to a missing operator gives %v", err)
 	}
 }
 

@@ -187,20 +187,22 @@ class SubtaskSnapshot(_message.Message):
     def __init__(self, index: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., fencing_token: _Optional[int] = ..., snapshots: _Optional[_Iterable[_Union[StateSnapshot, _Mapping]]] = ..., operator_state: _Optional[_Union[Content, _Mapping]] = ...) -> None: ...
 
 class StateSnapshot(_message.Message):
-    __slots__ = ("format", "states", "files", "backend", "state_ids", "divided")
+    __slots__ = ("format", "states", "files", "backend", "state_ids", "divided", "files_of")
     FORMAT_FIELD_NUMBER: _ClassVar[int]
     STATES_FIELD_NUMBER: _ClassVar[int]
     FILES_FIELD_NUMBER: _ClassVar[int]
     BACKEND_FIELD_NUMBER: _ClassVar[int]
     STATE_IDS_FIELD_NUMBER: _ClassVar[int]
     DIVIDED_FIELD_NUMBER: _ClassVar[int]
+    FILES_OF_FIELD_NUMBER: _ClassVar[int]
     format: str
     states: _containers.RepeatedScalarFieldContainer[str]
     files: _containers.RepeatedCompositeFieldContainer[SnapshotFile]
     backend: str
     state_ids: _containers.RepeatedScalarFieldContainer[int]
     divided: bool
-    def __init__(self, format: _Optional[str] = ..., states: _Optional[_Iterable[str]] = ..., files: _Optional[_Iterable[_Union[SnapshotFile, _Mapping]]] = ..., backend: _Optional[str] = ..., state_ids: _Optional[_Iterable[int]] = ..., divided: _Optional[bool] = ...) -> None: ...
+    files_of: str
+    def __init__(self, format: _Optional[str] = ..., states: _Optional[_Iterable[str]] = ..., files: _Optional[_Iterable[_Union[SnapshotFile, _Mapping]]] = ..., backend: _Optional[str] = ..., state_ids: _Optional[_Iterable[int]] = ..., divided: _Optional[bool] = ..., files_of: _Optional[str] = ...) -> None: ...
 
 class OperatorStates(_message.Message):
     __slots__ = ("states",)
