@@ -256,44 +256,44 @@ planted: postgres venv-formats venv-python ## plants every bug of integration/pl
 	scripts/planted.sh all
 
 .PHONY: model
-model: ## the models of docs/internals/model: small configurations and most mutations, as CI does (two minutes of one core)
-	python3 docs/internals/model/exactly_once_model.py
-	python3 docs/internals/model/host_state_model.py
-	python3 docs/internals/model/release_model.py
-	python3 docs/internals/model/undo_model.py
-	python3 docs/internals/model/exchange_model.py
-	python3 docs/internals/model/time_model.py
-	python3 docs/internals/model/withdrawal_model.py
-	python3 docs/internals/model/target_model.py
-	python3 docs/internals/model/table_source_model.py
-	python3 docs/internals/model/shared_files_model.py
-	python3 docs/internals/model/spool_model.py
-	python3 docs/internals/model/gate_model.py
-	python3 docs/internals/model/horizon_model.py
-	python3 docs/internals/model/lookup_model.py
-	python3 docs/internals/model/owner_model.py
-	python3 docs/internals/model/recovery_model.py
-	python3 docs/internals/model/views_model.py
+model: ## the models of integration/models: small configurations and most mutations, as CI does (two minutes of one core)
+	python3 integration/models/exactly_once_model.py
+	python3 integration/models/host_state_model.py
+	python3 integration/models/release_model.py
+	python3 integration/models/undo_model.py
+	python3 integration/models/exchange_model.py
+	python3 integration/models/time_model.py
+	python3 integration/models/withdrawal_model.py
+	python3 integration/models/target_model.py
+	python3 integration/models/table_source_model.py
+	python3 integration/models/shared_files_model.py
+	python3 integration/models/spool_model.py
+	python3 integration/models/gate_model.py
+	python3 integration/models/horizon_model.py
+	python3 integration/models/lookup_model.py
+	python3 integration/models/owner_model.py
+	python3 integration/models/recovery_model.py
+	python3 integration/models/views_model.py
 
 .PHONY: model-full
 model-full: ## every configuration and every mutation of the models (half an hour of one core)
-	python3 docs/internals/model/exactly_once_model.py --full
-	python3 docs/internals/model/host_state_model.py --full
-	python3 docs/internals/model/release_model.py --full
-	python3 docs/internals/model/undo_model.py
-	python3 docs/internals/model/exchange_model.py --full
-	python3 docs/internals/model/time_model.py
-	python3 docs/internals/model/withdrawal_model.py
-	python3 docs/internals/model/target_model.py
-	python3 docs/internals/model/table_source_model.py
-	python3 docs/internals/model/shared_files_model.py
-	python3 docs/internals/model/spool_model.py
-	python3 docs/internals/model/gate_model.py
-	python3 docs/internals/model/horizon_model.py
-	python3 docs/internals/model/lookup_model.py
-	python3 docs/internals/model/owner_model.py
-	python3 docs/internals/model/recovery_model.py
-	python3 docs/internals/model/views_model.py --full
+	python3 integration/models/exactly_once_model.py --full
+	python3 integration/models/host_state_model.py --full
+	python3 integration/models/release_model.py --full
+	python3 integration/models/undo_model.py
+	python3 integration/models/exchange_model.py --full
+	python3 integration/models/time_model.py
+	python3 integration/models/withdrawal_model.py
+	python3 integration/models/target_model.py
+	python3 integration/models/table_source_model.py
+	python3 integration/models/shared_files_model.py
+	python3 integration/models/spool_model.py
+	python3 integration/models/gate_model.py
+	python3 integration/models/horizon_model.py
+	python3 integration/models/lookup_model.py
+	python3 integration/models/owner_model.py
+	python3 integration/models/recovery_model.py
+	python3 integration/models/views_model.py --full
 
 ##@ Measure
 

@@ -13,7 +13,7 @@ import (
 // output would also block the output of the version that comes back. A rollback therefore undoes the generation: it drops the
 // output, and returns to the state of the take-over, so that the earlier version processes the same input. That repeats nothing only
 // if none of the output is published, or can still be. So publishers announce their commits while a job is undoable (rule R9 of
-// docs/internals/model).
+// integration/models).
 
 // RollbackHelps is a metadata key in the described problem of a sink. It is set if a rollback would drop the refused output.
 const RollbackHelps = "rollback_helps"

@@ -85,7 +85,7 @@ func (view *View) JoinedTables(jobID, sourceUID string) (tables []*holdfastv1.Op
 }
 
 // AwaitedOperators maps the uid of each operator whose records reach the table of a waiting join to such a join (rule T12 of
-// docs/internals/model/README.md). The values point into s, and are not copies.
+// integration/models/README.md). The values point into s, and are not copies.
 func AwaitedOperators(s *holdfastv1.JobSpec) map[string]*holdfastv1.Operator {
 	awaited := map[string]*holdfastv1.Operator{}
 	for _, o := range slices.Backward(s.GetOperators()) {

@@ -111,7 +111,7 @@ func (w slowWriter) Write(p []byte) (n int, err error) {
 }
 
 // TestLongTransfers_Complete has a restore and a first upload that each take three checkpoint timeouts, while the
-// leader is killed. Neither begins again, and every record is counted once (rules L1 and L2 of docs/internals/model).
+// leader is killed. Neither begins again, and every record is counted once (rules L1 and L2 of integration/models).
 func TestLongTransfers_Complete(t *testing.T) {
 	timeout := *transferTimeout
 	if timeout == 0 {

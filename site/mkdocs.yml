@@ -161,7 +161,7 @@ nav:
       - docs/internals/failover.md
       - docs/internals/simple-mode.md
       - docs/internals/protocol.md
-      - docs/internals/model/README.md
+      - integration/models/README.md
       - docs/internals/profiles.md
       - docs/internals/testing.md
       - CONTRIBUTING.md

@@ -11,7 +11,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of docs/internals/model). Hosts include
+// Restores and uploads take as long as they need, provided that they make progress (rules L1 and L2 of integration/models). Hosts include
 // the progress in their stream reports, so a new leader also learns of the progress.
 
 // `progress` records how far a subtask's restore or upload has advanced, as seen by the leader.

@@ -5,7 +5,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
 
-// This file has a queue's part in a join that waits for its table (rule T12 of docs/internals/model/README.md). The queue's mu guards
+// This file has a queue's part in a join that waits for its table (rule T12 of integration/models/README.md). The queue's mu guards
 // its types.
 
 // `coverage` maps some senders of a queue to the oldest checkpoint that each does not cover yet. It leaves out the senders that have ended.

@@ -43,7 +43,7 @@ func stubState(t *testing.T) (*State, stateStub) {
 
 // TestHosted_MovesBetweenFrames: the current frame is done before another attempt
 // begins; those of the old one after it, and any that comes later, are not begun
-// (rules H3 and H4 of docs/internals/model).
+// (rules H3 and H4 of integration/models).
 func TestHosted_MovesBetweenFrames(t *testing.T) {
 	h, _ := stubState(t)
 	inHand, goOn := make(chan struct{}), make(chan struct{})

@@ -44,7 +44,7 @@ type Node interface {
 }
 
 // States holds the working states of this process. These belong to subtasks whose streams are connected here, and to subtasks
-// without checkpoints whose state stays on this node (their home). The rules that comments cite are in docs/internals/model.
+// without checkpoints whose state stays on this node (their home). The rules that comments cite are in integration/models.
 type States struct {
 	node        Node
 	log         *slog.Logger

@@ -1,5 +1,5 @@
 // Package overdue finds the results that the real clock has made due, but that wait for the watermark of a quiet input with old
-// data. It also decides whether a job may emit them (rule T10 of docs/internals/model/README.md).
+// data. It also decides whether a job may emit them (rule T10 of integration/models/README.md).
 package overdue
 
 import (

@@ -3,7 +3,7 @@ package watermark
 import "time"
 
 // dataTime tracks the minimum, over several inputs, of the time that each input's records have reached (rule T2 of
-// docs/internals/model/README.md). The clock does not advance data time.
+// integration/models/README.md). The clock does not advance data time.
 type dataTime struct {
 	at         int64
 	maxIdleLag time.Duration

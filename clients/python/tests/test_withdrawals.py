@@ -1,4 +1,4 @@
-"""Results that are withdrawn (rules U1 to U6 of docs/internals/model/README.md)."""
+"""Results that are withdrawn (rules U1 to U6 of integration/models/README.md)."""
 
 import pytest
 
