@@ -302,7 +302,7 @@ bench: ## the benchmarks of single packages: figures, no verdict
 	go test -tags=full -run='^$$' -p=1 $(BENCH_ARGS) ./raftstore/... ./stateserver/storage/... ./stateserver/backend/... ./clients/go/...
 
 .PHONY: figures
-figures: ## write the tables of docs/performance.md and README.md from the raw results of scripts/bench-figures.sh
+figures: ## write the tables of docs/reference/performance.md and README.md from the raw results of scripts/bench-figures.sh
 	scripts/figures.py
 
 .PHONY: bench-nexmark

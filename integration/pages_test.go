@@ -13,7 +13,7 @@ import (
 )
 
 var (
-	// firstCell is what a reader sees, in docs/troubleshooting.md, and lastCell the examples
+	// firstCell is what a reader sees, in docs/reference/troubleshooting.md, and lastCell the examples
 	// of docs/reference/observing.md.
 	firstCell = regexp.MustCompile(`(?m)^\| ([^|]*) \|`)
 	lastCell  = regexp.MustCompile("(?m)^\\| `(?:error|warn|info|debug)` .* \\| ([^|]*) \\|$")
@@ -25,7 +25,7 @@ var (
 func TestPages_MessagesAreInTheSource(t *testing.T) {
 	root := harness.ModuleRoot(t)
 	source := productionCode(t, root)
-	for page, cells := range map[string]*regexp.Regexp{"troubleshooting.md": firstCell, "reference/observing.md": lastCell} {
+	for page, cells := range map[string]*regexp.Regexp{"reference/troubleshooting.md": firstCell, "reference/observing.md": lastCell} {
 		text, err := os.ReadFile(filepath.Join(root, "docs", page))
 		require.NoError(t, err)
 		found := 0
@@ -75,16 +75,16 @@ func TestPages_LanguagesHasTheExamples(t *testing.T) {
 		require.NoError(t, err)
 		return string(text)
 	}
-	page := read("docs/languages.md")
+	page := read("docs/guides/languages.md")
 	for language, path := range map[string]string{"go": "clients/go/examples/payments/main.go", "python": "clients/python/examples/scorer.py"} {
 		_, rest, _ := strings.Cut(page, path)
 		quote := regexp.MustCompile("(?s)```" + language + "\n(.*?)```").FindStringSubmatch(rest)
 		if quote == nil {
-			t.Fatalf("docs/languages.md does not quote %s", path)
+			t.Fatalf("docs/guides/languages.md does not quote %s", path)
 		}
 		for line := range strings.Lines(quote[1]) {
 			if !strings.Contains(read(path), line) {
-				t.Errorf("docs/languages.md has %q, and %s does not", line, path)
+				t.Errorf("docs/guides/languages.md has %q, and %s does not", line, path)
 			}
 		}
 	}

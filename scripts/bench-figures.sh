@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # bench-figures.sh [SUITE...] - measures every published figure at the current commit, or only the named suites.
 # Run it again to continue after an interruption. Results collect in build/figures/COMMIT. Once all suites are there, they replace
-# docs/figures, and the tables of the pages are written. integration/nexmark/README.md lists the suites and what they need.
+# docs/reference/figures, and the tables of the pages are written. integration/nexmark/README.md lists the suites and what they need.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/.."
 
@@ -143,6 +143,6 @@ if [ -n "$left" ]; then
   echo "The results are in $results. They are published once these suites have run too: $left" >&2
   exit 0
 fi
-find docs/figures -name '*.json' ! -name table.json -delete
-cp "$results"/*.json docs/figures/
+find docs/reference/figures -name '*.json' ! -name table.json -delete
+cp "$results"/*.json docs/reference/figures/
 scripts/figures.py

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""figures.py [--check] - writes the tables of docs/performance.md and of README.md from the raw results in docs/figures.
+"""figures.py [--check] - writes the tables of docs/reference/performance.md and of README.md from raw results.
 
-docs/figures/NAME.json is the result of the suite NAME of scripts/bench-figures.sh, with its commit and machine. table.json has the
-rows of the table of latency and failures: what the figure is, the NAME, where it stands in that file, and its unit. The other
+docs/reference/figures/NAME.json is the result of the suite NAME of scripts/bench-figures.sh, with its commit and machine. table.json
+has the rows of the table of latency and failures: what the figure is, the NAME, where it stands in that file, and its unit. The other
 tables each have a function here. --check changes nothing, and fails if a page does not match the files.
 """
 import json
@@ -14,7 +14,7 @@ from collections.abc import Callable
 from typing import Any
 
 DOCS = pathlib.Path(__file__).resolve().parent.parent / "docs"
-FIGURES = DOCS / "figures"
+FIGURES = DOCS / "reference" / "figures"
 NAMES = {
     "go": "Go",
     "java": "Java",
@@ -75,7 +75,7 @@ def machines(results: dict[str, Any]) -> str:
         for m in (r["machine"] for r in results.values())
     }
     if len(described) != 1:
-        raise SystemExit(f"docs/figures has results of different machines: {'; '.join(sorted(described))}")
+        raise SystemExit(f"docs/reference/figures has results of different machines: {'; '.join(sorted(described))}")
     loads = [r["machine"]["load"] for r in results.values() if "load" in r["machine"]]
     commits = " and ".join(sorted({r["commit"] for r in results.values()}))
     load = f"; load average before the runs up to {max(loads):.1f}" if loads else ""
@@ -591,7 +591,7 @@ def replace(text: str, name: str, new: str) -> str:
 
 def main() -> None:
     pages = {
-        DOCS / "performance.md": {
+        DOCS / "reference" / "performance.md": {
             "flink": flink(),
             "python": python(),
             "sql": sql(),
@@ -618,7 +618,7 @@ def main() -> None:
         if "--check" not in sys.argv[1:]:
             page.write_text(text)
         elif text != before:
-            sys.exit(f"{page.relative_to(DOCS.parent)} does not match docs/figures: run `make figures`")
+            sys.exit(f"{page.relative_to(DOCS.parent)} does not match docs/reference/figures: run `make figures`")
 
 
 if __name__ == "__main__":

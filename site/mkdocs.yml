@@ -29,19 +29,19 @@ markdown_extensions:
 nav:
   - Start:
       - README.md
-      - docs/sql.md
-      - docs/views.md
-      - docs/how-it-works.md
-      - docs/tutorial.md
-      - docs/local-cluster.md
-      - docs/choosing.md
-      - docs/concepts.md
-      - docs/migration.md
+      - docs/guides/sql.md
+      - docs/guides/views.md
+      - docs/guides/how-it-works.md
+      - docs/guides/tutorial.md
+      - docs/guides/local-cluster.md
+      - docs/guides/choosing.md
+      - docs/guides/concepts.md
+      - docs/guides/migration.md
       - Quick starts:
-          - Python: docs/quickstart-python.md
-          - Go: docs/quickstart-go.md
-          - Java: docs/quickstart-java.md
-          - TypeScript: docs/quickstart-typescript.md
+          - Python: docs/guides/quickstart-python.md
+          - Go: docs/guides/quickstart-go.md
+          - Java: docs/guides/quickstart-java.md
+          - TypeScript: docs/guides/quickstart-typescript.md
   - Cookbook:
       - examples/README.md
       - examples/postgres-view/README.md
@@ -60,43 +60,43 @@ nav:
       - examples/stores/redis/README.md
       - examples/stores/iceberg/README.md
   - Guides:
+      - docs/README.md
       - Write a job:
           - docs/state.md
-          - docs/time.md
-          - docs/sql-migrations.md
-          - docs/sql-in-programs.md
-          - docs/failed-records.md
-          - docs/queries.md
-          - docs/languages.md
-          - docs/testing-jobs.md
+          - docs/guides/time.md
+          - docs/guides/sql-migrations.md
+          - docs/guides/sql-in-programs.md
+          - docs/guides/failed-records.md
+          - docs/guides/queries.md
+          - docs/guides/languages.md
+          - docs/guides/testing-jobs.md
       - Connect it:
           - docs/kafka.md
-          - docs/files.md
-          - docs/postgres-setup.md
-          - docs/postgres-source.md
-          - docs/postgres.md
-          - docs/formats.md
-          - docs/sinks.md
-          - docs/own-connectors.md
-          - docs/through.md
+          - docs/guides/files.md
+          - docs/guides/postgres-setup.md
+          - docs/guides/postgres-source.md
+          - docs/guides/postgres.md
+          - docs/guides/formats.md
+          - docs/guides/sinks.md
+          - docs/guides/own-connectors.md
+          - docs/guides/through.md
       - Run it:
-          - docs/production.md
-          - docs/console.md
-          - docs/observing.md
-          - docs/releases.md
+          - docs/guides/production.md
+          - docs/guides/console.md
+          - docs/guides/observing.md
+          - docs/guides/releases.md
           - docs/savepoints.md
       - Run a cluster:
-          - docs/packages.md
+          - docs/guides/packages.md
           - docs/deployment.md
-          - docs/kubernetes.md
+          - docs/guides/kubernetes.md
           - docs/sizing.md
           - docs/security.md
           - docs/operations.md
           - docs/upgrades.md
   - Reference:
-      - docs/reference/README.md
       - docs/reference/glossary.md
-      - docs/troubleshooting.md
+      - docs/reference/troubleshooting.md
       - Jobs:
           - docs/reference/jobs.md
           - docs/reference/state.md
@@ -125,25 +125,25 @@ nav:
           - docs/reference/files.md
           - docs/reference/postgres.md
           - docs/reference/formats.md
-          - docs/types.md
+          - docs/reference/types.md
           - docs/reference/connectors.md
-          - docs/connector-properties.md
+          - docs/reference/connector-properties.md
       - Clusters:
           - docs/reference/cluster.md
           - docs/reference/storage.md
           - docs/limits.md
           - docs/reference/security.md
-          - docs/roles.md
+          - docs/reference/roles.md
           - docs/reference/upgrades.md
       - Interfaces:
-          - docs/api.md
+          - docs/reference/api.md
           - reference/commands.md
           - docs/rest.md
           - docs/configuration.md
           - docs/metrics.md
-          - docs/errors.md
+          - docs/reference/errors.md
       - The project:
-          - docs/performance.md
+          - docs/reference/performance.md
           - CHANGELOG.md
       - Clients:
           - Go API: reference/go/index.md

@@ -40,7 +40,7 @@ var seed = flag.Uint64("changes-seed", testseed.First(), "the seed of the random
 
 const patience = 2 * time.Minute
 
-// exact are the settings with which Debezium loses the least. docs/types.md lists them.
+// exact are the settings with which Debezium loses the least. docs/reference/types.md lists them.
 var exact = []string{"time.precision.mode=structured", "decimal.handling.mode=string", "include.unknown.datatypes=true", "column.propagate.source.type=.*"}
 
 // internalTypes are the built-in types that only the catalogs and functions use.

@@ -47,7 +47,7 @@ func newWordCounter(t *testing.T) *wordCounter {
 // quickStart writes the first program of a quick start to a file, for the test's topic and with further replacements.
 func (c *wordCounter) quickStart(language, file string, replace ...string) string {
 	c.t.Helper()
-	blocks := readPage(c.t, filepath.Join(harness.ModuleRoot(c.t), "docs", "quickstart-"+language+".md"))
+	blocks := readPage(c.t, filepath.Join(harness.ModuleRoot(c.t), "docs", "guides", "quickstart-"+language+".md"))
 	i := slices.IndexFunc(blocks, func(b *block) bool { return !b.commands() && strings.Contains(b.text, "localhost:9092") })
 	text := regexp.MustCompile(`(Source\(|Topics\(|topics: )"words[-a-z]*"`).ReplaceAllString(blocks[i].text, `$1"`+c.topic+`"`)
 	text = strings.NewReplacer(append(replace, "localhost:9092", c.b.address)...).Replace(text)

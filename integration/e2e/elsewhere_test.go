@@ -18,7 +18,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// The examples of docs/languages.md: a program in Go reads and writes Kafka, and one in Python scores.
+// The examples of docs/guides/languages.md: a program in Go reads and writes Kafka, and one in Python scores.
 
 const paymentsJob = "payments"
 

@@ -33,7 +33,7 @@ func TestQuickStart_TenMillionKeys(t *testing.T) {
 			for _, b := range more {
 				b.text = strings.NewReplacer("JOB", "wordcount"+page.suffix, "TOPIC", "words"+page.suffix).Replace(b.text)
 			}
-			text := strings.ReplaceAll(readText(t, harness.ModuleRoot(t), "docs", "quickstart-"+page.language+".md"), "```bash reader", "```bash")
+			text := strings.ReplaceAll(readText(t, harness.ModuleRoot(t), "docs", "guides", "quickstart-"+page.language+".md"), "```bash reader", "```bash")
 			var blocks []*block
 			for _, b := range readPage(t, writeText(t, filepath.Join(r.top, "page.md"), text)) {
 				switch {

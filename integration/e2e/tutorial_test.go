@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	tutorial = "docs/tutorial.md"
+	tutorial = "docs/guides/tutorial.md"
 	// firstReading is the most words that the README and the tutorial may have together in one language, code included.
 	firstReading = 3500
 )

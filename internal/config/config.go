@@ -279,7 +279,7 @@ type ExponentialDelay struct {
 	AttemptsBeforeReset   uint32        `key:"restart-strategy.exponential-delay.attempts-before-reset-backoff" derived:"no limit" min:"1" about:"Restarts before the job fails. Counting starts again when the delay is reset."`
 }
 
-// Time says how event time moves, see docs/time.md.
+// Time says how event time moves, see docs/guides/time.md.
 type Time struct {
 	Strict         bool          `key:"pipeline.strict-time" group:"Time" default:"false" about:"Only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By default the clock closes windows too, and records that come afterwards revise their results."`
 	MaxIdleLag     time.Duration `key:"pipeline.max-idle-lag" default:"5 min" min:"1 ms" about:"How long a partition may be silent while others deliver, before windows stop being kept for its records. It has no effect in strict time."`
@@ -287,7 +287,7 @@ type Time struct {
 }
 
 // RecordErrors holds the keys execution.record-errors.*, which say what happens to a record on which user code fails. See
-// docs/failed-records.md.
+// docs/guides/failed-records.md.
 type RecordErrors struct {
 	Action          string  `key:"execution.record-errors.action" group:"Records that fail" default:"fail" values:"fail,retry,skip,dead-letter" about:"What happens when a deserializer, a key selector or a function fails on a record. fail: the attempt ends, and the job restarts; retry: what the record did is undone, and it is tried again after a pause; skip: it is undone and counted; dead-letter: the same, and it is written to a topic with the reason."`
 	DeadLetterTopic string  `key:"execution.record-errors.dead-letter-topic" derived:"none" about:"Topic for records that failed, on the cluster of their source. It must exist unless the brokers create topics. Needed for dead-letter, unless the program names a sink."`

@@ -59,7 +59,8 @@ func (r *release) sharedFiles() (tree, error) {
 	for pattern, into := range map[string]string{
 		"LICENSE": "share/doc/holdfast", "NOTICE": "share/doc/holdfast", "CHANGELOG.md": "share/doc/holdfast", "docs/*.md": "share/doc/holdfast",
 		"docs/alerts.yaml": "share/holdfast", "docs/dashboard.json": "share/holdfast",
-		"docs/reference/*.md": "share/doc/holdfast/reference", "docs/internals/*.md": "share/doc/holdfast/internals",
+		"docs/guides/*.md": "share/doc/holdfast/guides", "docs/reference/*.md": "share/doc/holdfast/reference",
+		"docs/internals/*.md": "share/doc/holdfast/internals",
 	} {
 		found, err := sourceFiles(r.source, pattern)
 		if err != nil {

@@ -24,9 +24,9 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/access/tokens"
 )
 
-var update = flag.Bool("update", false, "write the table of calls and roles into docs/roles.md")
+var update = flag.Bool("update", false, "write the table of calls and roles into docs/reference/roles.md")
 
-const page = "../../docs/roles.md"
+const page = "../../docs/reference/roles.md"
 
 var tableInPage = regexp.MustCompile(`(?m)^\| call \| look \|.*\n(\|.*\n)*`)
 
@@ -117,7 +117,7 @@ func publicMethods() (names []string) {
 }
 
 // TestRights_Table makes every call of the protos at a follower: with every role, for this job and for others, by certificate, token
-// and OIDC; without a role; and with credentials that are not valid. What the nodes answer is the table of docs/roles.md.
+// and OIDC; without a role; and with credentials that are not valid. What the nodes answer is the table of docs/reference/roles.md.
 func TestRights_Table(t *testing.T) {
 	t.Parallel()
 	r := newRig(t, 3)

@@ -24,11 +24,11 @@ import (
 )
 
 func TestConnectors_PageIsTheTable(t *testing.T) {
-	const page = "../../docs/connector-properties.md"
+	const page = "../../docs/reference/connector-properties.md"
 	table, err := newConnectors(nil, nil)
 	require.NoError(t, err)
-	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code. [Kafka](reference/kafka.md#properties) has its own list.\n" +
-		"These are the defaults of a new job. A source or sink keeps [the defaults of the release](upgrades.md#defaults) that its property `defaults` names.\n" +
+	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code. [Kafka](kafka.md#properties) has its own list.\n" +
+		"These are the defaults of a new job. A source or sink keeps [the defaults of the release](../upgrades.md#defaults) that its property `defaults` names.\n" +
 		sections("source", table.Sources) + sections("sink", table.Sinks) + "\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
 		"\n## Formats\n" + formatSections()
 	if *update {

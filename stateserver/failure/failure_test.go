@@ -63,9 +63,9 @@ func TestErrors_StoreSentinels(t *testing.T) {
 	}
 }
 
-// TestErrors_PageIsComplete compares docs/errors.md with the enum and the codes.
+// TestErrors_PageIsComplete compares docs/reference/errors.md with the enum and the codes.
 func TestErrors_PageIsComplete(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "errors.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "errors.md"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,5 +1,5 @@
 // Package inspect holds what programs report to a node about themselves, and combines the reports of several subtasks and nodes
-// (docs/observing.md). All of this data is bounded in size, and is kept only in memory.
+// (docs/guides/observing.md). All of this data is bounded in size, and is kept only in memory.
 package inspect
 
 import (

@@ -2,7 +2,7 @@
 // be below the nodes' connector.allowed-roots. A job that uses this source or sink takes a checkpoint every 10 seconds unless it
 // sets an interval.
 //
-// A path without a scheme is a local path, relative to the program's working directory. docs/files.md is the manual.
+// A path without a scheme is a local path, relative to the program's working directory. docs/guides/files.md is the manual.
 package filesystem
 
 import (

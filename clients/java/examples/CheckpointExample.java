@@ -1,6 +1,6 @@
 // From the topic "Checkpointing" of Stack Overflow Documentation for apache-flink, by its contributors, under CC BY-SA 3.0
 // (https://creativecommons.org/licenses/by-sa/3.0/). This file is under that license too.
-// It is a program for Flink 1.2, changed in its imports and in the one line that docs/migration.md names.
+// It is a program for Flink 1.2, changed in its imports and in the one line that docs/guides/migration.md names.
 
 import static java.time.format.DateTimeFormatter.ISO_LOCAL_DATE_TIME;
 

@@ -1,4 +1,4 @@
-"""Asynchronous calls with a capacity, a timeout, retries and a cache (docs/own-connectors.md)."""
+"""Asynchronous calls with a capacity, a timeout, retries and a cache (docs/guides/own-connectors.md)."""
 
 from __future__ import annotations
 

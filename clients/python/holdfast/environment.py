@@ -132,7 +132,7 @@ class StreamExecutionEnvironment(Settings):
 
         For the changes that come straight from a PostgresSource, the query follows the table by itself, and keeps transactions
         whole. Provisional values wait as in `final`. The nodes plan and run the query, so a wrong query fails `execute`, with its
-        line and column. docs/sql-in-programs.md has the rules."""
+        line and column. docs/guides/sql-in-programs.md has the rules."""
         return add_query(self, text, result, key, uid, inputs)
 
     def add(self, node: Node) -> Node:

@@ -1,4 +1,4 @@
-"""The errors of this package, with the reasons that nodes give (docs/errors.md)."""
+"""The errors of this package, with the reasons that nodes give (docs/reference/errors.md)."""
 
 from __future__ import annotations
 
@@ -120,7 +120,7 @@ class JobError(ExecutionError):
 class StatusError(ExecutionError):
     """A node refuses the job or this client, and trying again would not help.
 
-    `reason` is a name from docs/errors.md, `outcome` is not_applied, unknown or final, and `metadata` has details."""
+    `reason` is a name from docs/reference/errors.md, `outcome` is not_applied, unknown or final, and `metadata` has details."""
 
     def __init__(self, reason: str, message: str, metadata: Mapping[str, str], refused: bool = False) -> None:
         self.reason, self.message, self.metadata = reason, message, dict(metadata)
@@ -162,7 +162,7 @@ sys.excepthook, threading.excepthook = _with_status(sys.excepthook), _without_to
 
 
 def reason_name(reason: int) -> str:
-    """Returns the name of a reason as docs/errors.md spells it."""
+    """Returns the name of a reason as docs/reference/errors.md spells it."""
     known = errors.ErrorReason.DESCRIPTOR.values_by_number.get(reason)
     return known.name.removeprefix("ERROR_REASON_") if known else str(reason)
 

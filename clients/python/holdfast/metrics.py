@@ -1,4 +1,4 @@
-"""Metrics for user functions, named as in PyFlink (docs/observing.md)."""
+"""Metrics for user functions, named as in PyFlink (docs/guides/observing.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Queries, by which an application reads the keyed state of jobs (docs/queries.md)."""
+"""Queries, by which an application reads the keyed state of jobs (docs/guides/queries.md)."""
 
 from __future__ import annotations
 

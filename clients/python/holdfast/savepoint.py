@@ -42,8 +42,8 @@ _TIME = struct.Struct("<q")
 
 
 class SavepointError(HoldfastError):
-    """A node could not read or write a savepoint as the program asked. `reason` is a name from docs/errors.md, and `metadata`
-    has details."""
+    """A node could not read or write a savepoint as the program asked. `reason` is a name from docs/reference/errors.md,
+    and `metadata` has details."""
 
     def __init__(self, reason: str, message: str, metadata: Mapping[str, str]) -> None:
         super().__init__(f"{reason}: {message}")

@@ -217,7 +217,7 @@ class Settings:
     def enable_strict_time(self) -> Any:
         """Lets only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By
         default the clock closes windows too, and records that come afterwards revise the results of those windows
-        (docs/time.md)."""
+        (docs/guides/time.md)."""
         self.strict_time = True
         return self
 

@@ -15,7 +15,7 @@ BEGIN_OF_TIME, END_OF_TIME = -(1 << 63), (1 << 63) - 1
 PENDING = BEGIN_OF_TIME + 1
 """The time of timers that wait for an event instead of a time: the end of a batch, or the end of reading a table."""
 DATA_TIME: Final = "$data-time"
-"""The state name and the domain of the timers that windows and joins use to discard their content (docs/time.md)."""
+"""The state name and the domain of the timers that windows and joins use to discard their content (docs/guides/time.md)."""
 
 
 class TimeDomain(enum.Enum):

@@ -39,7 +39,7 @@ def test_program_counts(host, kafka, installed, tmp_path, example):
     kafka.write(topic, "kelp", "reef", "kelp")
     command = ["-m", "holdfast.examples.counter", kafka.address, topic]
     if not example:
-        program = examples_of("../../docs/quickstart-python.md")[0].replace("localhost:9092", kafka.address).replace("words-py", topic)
+        program = examples_of("../../docs/guides/quickstart-python.md")[0].replace("localhost:9092", kafka.address).replace("words-py", topic)
         (tmp_path / "counter.py").write_text(program)
         command = ["counter.py"]
     environment = os.environ | {"PYTHONPATH": str(installed), "HOLDFAST_ADDRESS": host.address}
@@ -67,7 +67,7 @@ def test_parts_of_programs_have_what_they_need():
     assert states == {"count"}
 
 
-@pytest.mark.parametrize("pages", [["files"], ["formats"], ["own-connectors", "reference/connectors"]])
+@pytest.mark.parametrize("pages", [["guides/files"], ["guides/formats"], ["guides/own-connectors", "reference/connectors"]])
 def test_examples_of_connectors_make_a_job(pages):
     env, row = hf.StreamExecutionEnvironment("node.invalid:1"), dataclasses.make_dataclass("Row", [("id", int)])
     given = env.from_collection([], uid="given")
@@ -81,7 +81,7 @@ def test_examples_of_connectors_make_a_job(pages):
 
 def test_examples_of_time():
     defined = {}
-    for part in examples_of("../../docs/time.md") + examples_of("../../docs/reference/time.md"):
+    for part in examples_of("../../docs/guides/time.md") + examples_of("../../docs/reference/time.md"):
         exec(part, defined)
     test = StreamTest(lambda pages: pages.key_by(lambda page: page.split("/")[0]).process(defined["per_minute"]))
     test.send("anna/home", "ben/cart", "anna/cart/pay", at=1)
@@ -109,7 +109,7 @@ def test_examples_of_time():
 
 
 def test_windowed_count_of_the_quick_start():
-    (program,) = re.findall(r"```python perminute.py\n(.*?)```", (CLIENT / "../../docs/quickstart-python.md").read_text(), re.DOTALL)
+    (program,) = re.findall(r"```python perminute.py\n(.*?)```", (CLIENT / "../../docs/guides/quickstart-python.md").read_text(), re.DOTALL)
     assert len([line for line in program.splitlines() if line]) <= 15
     function, _ = program.split("env = ")
     defined = {}
@@ -130,7 +130,7 @@ def test_example_of_orders():
 
 
 def test_example_of_metrics():
-    (part,) = re.findall(r"```python\n(.*?)```", (CLIENT / "../../docs/observing.md").read_text(), re.DOTALL)
+    (part,) = re.findall(r"```python\n(.*?)```", (CLIENT / "../../docs/guides/observing.md").read_text(), re.DOTALL)
     exec(part, defined := dict(vars(hf)))
     test = StreamTest(lambda amounts: amounts.map(defined["Score"]()))
     test.send(3, 4)

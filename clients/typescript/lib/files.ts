@@ -6,7 +6,7 @@ import { interval, type Properties, propertiesOf, type SourceFormat } from "./fo
 import type { ConnectorSink } from "./generated/simple.js"
 import type { FileSinkOptions, OperatorOptions, Path } from "./options.js"
 
-/** Which files a source reads (docs/files.md). */
+/** Which files a source reads (docs/guides/files.md). */
 export interface FileSourceOptions<T> extends OperatorOptions {
   /** Files, directories, or patterns such as `data/*.csv`. */
   path: Path | Path[]

@@ -1,12 +1,12 @@
-// A format consists of a set of properties and a row type. The nodes validate the properties. docs/formats.md describes the
-// formats.
+// A format consists of a set of properties and a row type. The nodes validate the properties. docs/guides/formats.md describes
+// the formats.
 import { type Change, changeCodec } from "./changes.js"
 import { duration, refuse, string } from "./codecs.js"
 import type { Codec } from "./columns.js"
 import { printSinkRow } from "./rowjson.js"
 import { fieldOf, type RowType, type UntypedRow, untypedRow } from "./rows.js"
 
-/** Properties from docs/connector-properties.md. They override the typed options. */
+/** Properties from docs/reference/connector-properties.md. They override the typed options. */
 export type Properties = Record<string, string | number | boolean | readonly string[] | undefined>
 
 /** A format in which a source reads values of type `T`. */

@@ -27,7 +27,7 @@ export interface JobOptions {
   onRecordError?: RecordErrorAction
   /**
    * Lets only records advance event time. Each window then has one result, and the last window waits for a later record
-   * (docs/time.md).
+   * (docs/guides/time.md).
    */
   strictTime?: boolean
   /**

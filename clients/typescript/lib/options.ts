@@ -57,7 +57,7 @@ export interface KafkaSinkOptions extends KafkaOptions {
 /** A path, relative to the working directory, or a URL such as `s3://lake/orders`. It must be below `connector.allowed-roots`. */
 export type Path = string | URL
 
-/** Where and when a sink writes files (docs/files.md). */
+/** Where and when a sink writes files (docs/guides/files.md). */
 export interface FileSinkOptions<T> extends OperatorOptions {
   /** The directory. */
   path: Path

@@ -3,7 +3,7 @@ import { type FormatOptions, type Properties, propertiesOf, rowProperties } from
 import type { OperatorOptions } from "./options.js"
 import type { RowType } from "./rows.js"
 
-/** Which tables a source reads from PostgreSQL (docs/postgres-source.md). The nodes connect to the database. */
+/** Which tables a source reads from PostgreSQL (docs/guides/postgres-source.md). The nodes connect to the database. */
 export interface PostgresSourceOptions<T> extends OperatorOptions {
   /** `postgres://user@host:5432/database`, without a password. */
   url: string
@@ -27,7 +27,7 @@ export function postgresSource<T>(options: PostgresSourceOptions<T>, inserts?: b
   return { ...options, connector: "postgres", path: table, properties }
 }
 
-/** Where and how a sink writes to PostgreSQL (docs/postgres.md). The nodes connect to the database. */
+/** Where and how a sink writes to PostgreSQL (docs/guides/postgres.md). The nodes connect to the database. */
 export interface PostgresSinkOptions<T> extends OperatorOptions, FormatOptions, UpsertOptions<T> {
   /** `postgres://user@host:5432/database`, without a password. */
   url: string

@@ -1,4 +1,4 @@
-// Rows as JSON text, with all digits of their numbers (docs/formats.md).
+// Rows as JSON text, with all digits of their numbers (docs/guides/formats.md).
 import { checkJson, inField, mapValues, refuse } from "./codecs.js"
 import type { Codec } from "./columns.js"
 import { hidesContent } from "./copies.js"

@@ -30,8 +30,8 @@ const CLIENT = "holdfast-typescript 0.5.0"
 export class HoldfastError extends Error {
   override readonly name = "HoldfastError"
   /**
-   * A reason from docs/errors.md such as `INVALID_JOB_SPEC`, or `STOPPED` after a signal, or `INVALID_SETTING`. It may be
-   * empty.
+   * A reason from docs/reference/errors.md such as `INVALID_JOB_SPEC`, or `STOPPED` after a signal, or `INVALID_SETTING`. It may
+   * be empty.
    */
   readonly reason: string
   /** 78 if restarting cannot help, otherwise 1. */

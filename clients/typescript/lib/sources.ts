@@ -16,7 +16,7 @@ import { exactJson } from "./rowjson.js"
 import { type RowType, type UntypedRow, untypedRow } from "./rows.js"
 import { Stream, valuesOf } from "./stream.js"
 
-/** Configures how a source derives event time; durations are in ms. See docs/time.md. */
+/** Configures how a source derives event time; durations are in ms. See docs/guides/time.md. */
 export interface EventTime<T> {
   /** Returns the timestamp of a value; by default, the timestamp of its Kafka record. */
   timestamp?(value: T): number | Date

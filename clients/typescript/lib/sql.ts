@@ -37,7 +37,7 @@ export interface SqlOptions<T> extends Pick<OperatorOptions, "uid" | "parallelis
  * Each input needs a `row()` type, or `changesOf()` one, from its source or from `as`. A field such as `customerId` is the column
  * `customer_id`. For the changes that come straight from `fromPostgres`, the query follows the table by itself, and keeps
  * transactions whole. Provisional values wait as in `final`. Plain rows need a result that only grows, or inputs that end. The
- * nodes plan and run the query, so a wrong query fails `run`, with its line and column. docs/sql-in-programs.md has the rules.
+ * nodes plan and run the query, so a wrong query fails `run`, with its line and column. See docs/guides/sql-in-programs.md.
  */
 export function sql<T = UntypedRow>(
   text: string,

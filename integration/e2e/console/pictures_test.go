@@ -19,7 +19,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// TestConsole_Pictures takes the pictures of docs/console.md.
+// TestConsole_Pictures takes the pictures of docs/guides/console.md.
 func TestConsole_Pictures(t *testing.T) {
 	dir := os.Getenv("HOLDFAST_TEST_PICTURES")
 	if dir == "" {

@@ -1,2 +1,2 @@
-// Package observing tests docs/observing.md with real nodes, and the same program in every language.
+// Package observing tests docs/guides/observing.md with real nodes, and the same program in every language.
 package observing

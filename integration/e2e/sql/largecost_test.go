@@ -35,7 +35,7 @@ var largeShopViews = []largeView{
 }
 
 // BenchmarkLargeView measures what the ordinary events of a served database cost, and how stale they leave an unrelated view. Each round
-// has a new database. docs/performance.md defines the figures.
+// has a new database. docs/reference/performance.md defines the figures.
 func BenchmarkLargeView(b *testing.B) {
 	for round := range *largeRounds {
 		b.Run(fmt.Sprint("round", round+1), timeLargeShop)

@@ -69,10 +69,10 @@ func output(t *testing.T, command ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// TestTypeScript_QuickStart follows docs/quickstart-typescript.md in an empty project, once for each way to install the package.
+// TestTypeScript_QuickStart follows docs/guides/quickstart-typescript.md in an empty project, once for each way to install the package.
 func TestTypeScript_QuickStart(t *testing.T) {
 	root, env := harness.ModuleRoot(t), harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)
-	content, err := os.ReadFile(filepath.Join(root, "docs", "quickstart-typescript.md"))
+	content, err := os.ReadFile(filepath.Join(root, "docs", "guides", "quickstart-typescript.md"))
 	require.NoError(t, err)
 	cache, err := os.UserCacheDir()
 	require.NoError(t, err)

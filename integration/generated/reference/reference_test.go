@@ -30,7 +30,7 @@ func caseOf(t *testing.T, node string, strict bool, input string) job.Case {
 	return c
 }
 
-// The expected values follow from docs/time.md and docs/failed-records.md, and not from any program.
+// The expected values follow from docs/guides/time.md and docs/guides/failed-records.md, and not from any program.
 func TestRun_SmallCases(t *testing.T) {
 	for _, c := range []struct {
 		name, node  string

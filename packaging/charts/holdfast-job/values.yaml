@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to deploy a job, a new version of it, and how to go back.
+# docs/guides/kubernetes.md explains how to deploy a job, a new version of it, and how to go back.
 
 # Name of the job in Holdfast. Default: that of the Helm release.
 jobName: ""
@@ -25,7 +25,7 @@ replicas: 0
 # Any text. Change it to start a job again that was cancelled or stopped.
 submission: ""
 
-# For the next version; see docs/releases.md. Remove them with the version after it.
+# For the next version; see docs/guides/releases.md. Remove them with the version after it.
 takeOver:
   # States that it may drop, as UID/STATE.
   allowDrop: []

@@ -1,4 +1,4 @@
-# docs/kubernetes.md explains how to install, upgrade and change a cluster.
+# docs/guides/kubernetes.md explains how to install, upgrade and change a cluster.
 
 # Name of the cluster's objects; the chart holdfast-job refers to it. Default: that of the release.
 name: ""

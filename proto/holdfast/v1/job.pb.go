@@ -1386,7 +1386,7 @@ type JobSpec struct {
 	StateBackend    *StateBackend     `protobuf:"bytes,5,opt,name=state_backend,json=stateBackend,proto3" json:"state_backend,omitempty"`
 	// What happens to a record on which user code fails. From cluster version 4 on.
 	RecordErrorAction RecordErrorAction `protobuf:"varint,6,opt,name=record_error_action,json=recordErrorAction,proto3,enum=holdfast.v1.RecordErrorAction" json:"record_error_action,omitempty"`
-	// If set, only records advance event time, as in Flink (docs/time.md). From cluster version 8 on.
+	// If set, only records advance event time, as in Flink (docs/guides/time.md). From cluster version 8 on.
 	StrictTime bool `protobuf:"varint,7,opt,name=strict_time,json=strictTime,proto3" json:"strict_time,omitempty"`
 	// How long a silent split holds back data time while other splits deliver records. 0 means 5 minutes. Clusters before
 	// version 8 omit this field.
@@ -2738,7 +2738,7 @@ func (x *Notice) GetText() string {
 type WatermarkStrategy struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How far a record's timestamp may lag behind that of an earlier record without making the record late. A record that
-	// lags further may be late (docs/time.md).
+	// lags further may be late (docs/guides/time.md).
 	MaxOutOfOrdernessMs uint64 `protobuf:"varint,1,opt,name=max_out_of_orderness_ms,json=maxOutOfOrdernessMs,proto3" json:"max_out_of_orderness_ms,omitempty"`
 	// A split that has had no unread records for this long stops holding back the watermark. 0 means 5 seconds.
 	IdleMs uint64 `protobuf:"varint,2,opt,name=idle_ms,json=idleMs,proto3" json:"idle_ms,omitempty"`
@@ -7069,7 +7069,7 @@ type SubtaskFlow struct {
 	HeldBackBy string `protobuf:"bytes,41,opt,name=held_back_by,json=heldBackBy,proto3" json:"held_back_by,omitempty"`
 	// Records that came too late for their windows since the attempt began.
 	LateRecords uint64 `protobuf:"varint,42,opt,name=late_records,json=lateRecords,proto3" json:"late_records,omitempty"`
-	// The data time, which only records advance (docs/time.md). If absent, it equals watermark_ms.
+	// The data time, which only records advance (docs/guides/time.md). If absent, it equals watermark_ms.
 	DataTimeMs *int64 `protobuf:"zigzag64,43,opt,name=data_time_ms,json=dataTimeMs,proto3,oneof" json:"data_time_ms,omitempty"`
 	// The totals of the chain's operators since the attempt began. Empty in the answers of JobService: see
 	// JobDescription.totals.

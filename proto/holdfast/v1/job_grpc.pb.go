@@ -59,7 +59,7 @@ type JobServiceClient interface {
 	// Submit creates a job, or joins the running job with the same name and specification. It can fail with
 	// ALREADY_EXISTS, for the reason JOB_SPEC_DIFFERS or JOB_TERMINATED.
 	Submit(ctx context.Context, in *SubmitRequest, opts ...grpc.CallOption) (*SubmitResponse, error)
-	// SubmitSql runs a script of SQL statements (docs/sql.md): it plans and submits a job that the nodes run themselves,
+	// SubmitSql runs a script of SQL statements (docs/guides/sql.md): it plans and submits a job that the nodes run themselves,
 	// explains one, or drops its views. It refuses a script with INVALID_JOB_SPEC. From cluster version 12 on.
 	SubmitSql(ctx context.Context, in *SubmitSqlRequest, opts ...grpc.CallOption) (*SubmitSqlResponse, error)
 	// VerifySql compares the materialized views of a SQL job with the answers of their database. It takes as long as
@@ -437,7 +437,7 @@ type JobServiceServer interface {
 	// Submit creates a job, or joins the running job with the same name and specification. It can fail with
 	// ALREADY_EXISTS, for the reason JOB_SPEC_DIFFERS or JOB_TERMINATED.
 	Submit(context.Context, *SubmitRequest) (*SubmitResponse, error)
-	// SubmitSql runs a script of SQL statements (docs/sql.md): it plans and submits a job that the nodes run themselves,
+	// SubmitSql runs a script of SQL statements (docs/guides/sql.md): it plans and submits a job that the nodes run themselves,
 	// explains one, or drops its views. It refuses a script with INVALID_JOB_SPEC. From cluster version 12 on.
 	SubmitSql(context.Context, *SubmitSqlRequest) (*SubmitSqlResponse, error)
 	// VerifySql compares the materialized views of a SQL job with the answers of their database. It takes as long as

@@ -447,7 +447,7 @@ type ScanResponse struct {
 	StateDescriptor *StateDescriptor `protobuf:"bytes,4,opt,name=state_descriptor,json=stateDescriptor,proto3" json:"state_descriptor,omitempty"`
 	// As in GetResponse.
 	OperatorState *OperatorStateDescriptor `protobuf:"bytes,5,opt,name=operator_state,json=operatorState,proto3" json:"operator_state,omitempty"`
-	// The entries as JSON objects, as `holdfast state list -o json` prints them (docs/console.md). Integers beyond 2^53 are strings.
+	// The entries as JSON objects, as `holdfast state list -o json` prints them (docs/guides/console.md). Integers beyond 2^53 are strings.
 	Decoded       []*structpb.Value `protobuf:"bytes,6,rep,name=decoded,proto3" json:"decoded,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1,4 +1,4 @@
-"""Sinks that hand committed output to a function of the program (docs/own-connectors.md)."""
+"""Sinks that hand committed output to a function of the program (docs/guides/own-connectors.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Sources that the program reads itself, page by page (docs/own-connectors.md)."""
+"""Sources that the program reads itself, page by page (docs/guides/own-connectors.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Files that the nodes read and write, on their disks or in S3 (docs/files.md)."""
+"""Files that the nodes read and write, on their disks or in S3 (docs/guides/files.md)."""
 
 from __future__ import annotations
 

@@ -34,7 +34,7 @@ def duration(name: str, value: Duration | str | None) -> str | None:
 
 
 class Format:
-    """The base of all formats. `properties` sets any property of docs/connector-properties.md."""
+    """The base of all formats. `properties` sets any property of docs/reference/connector-properties.md."""
 
     def __init__(self, name: str, options: Mapping[str, Any], properties: Properties = None) -> None:
         self.properties = properties_of({"format": name, **options}, properties)

@@ -278,7 +278,7 @@ func (Aggregate) EnumDescriptor() ([]byte, []int) {
 	return file_holdfast_simple_v1_simple_proto_rawDescGZIP(), []int{3}
 }
 
-// JoinKind says which records belong together (docs/time.md).
+// JoinKind says which records belong together (docs/guides/time.md).
 type JoinKind int32
 
 const (
@@ -1425,7 +1425,7 @@ type End struct {
 	ExitStatus uint32 `protobuf:"varint,1,opt,name=exit_status,json=exitStatus,proto3" json:"exit_status,omitempty"`
 	// A message for the user. Empty with status 0.
 	Message string `protobuf:"bytes,2,opt,name=message,proto3" json:"message,omitempty"`
-	// For programs: a reason of docs/errors.md, such as INVALID_JOB_SPEC, or STOPPED after Stop. It may be empty.
+	// For programs: a reason of docs/reference/errors.md, such as INVALID_JOB_SPEC, or STOPPED after Stop. It may be empty.
 	Reason string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	// FINISHED, CANCELED, FAILED, ...; empty where the job has not ended.
 	JobStatus     string `protobuf:"bytes,4,opt,name=job_status,json=jobStatus,proto3" json:"job_status,omitempty"`
@@ -2230,7 +2230,7 @@ func (x *Final) GetLongestWaitMs() uint64 {
 	return 0
 }
 
-// RecordErrors is the policy of one step for records that fail (docs/failed-records.md).
+// RecordErrors is the policy of one step for records that fail (docs/guides/failed-records.md).
 type RecordErrors struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// fail, retry, skip or dead-letter.
@@ -2743,7 +2743,7 @@ type ConnectorSource struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// filesystem.
 	Connector string `protobuf:"bytes,1,opt,name=connector,proto3" json:"connector,omitempty"`
-	// Absolute URLs of files or directories, or patterns (docs/files.md).
+	// Absolute URLs of files or directories, or patterns (docs/guides/files.md).
 	Paths []string `protobuf:"bytes,2,rep,name=paths,proto3" json:"paths,omitempty"`
 	// The connector's properties, which the node validates.
 	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -2902,7 +2902,7 @@ func (x *ProgramSource) GetWithTimestamps() bool {
 	return false
 }
 
-// Watermarks defines the watermark strategy of a source (docs/time.md). Without it, in a job that uses event time,
+// Watermarks defines the watermark strategy of a source (docs/guides/time.md). Without it, in a job that uses event time,
 // records may be 5 seconds out of order.
 type Watermarks struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`

@@ -239,10 +239,10 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// QueryService lets applications read the keyed state of a job of either mode (docs/queries.md). It is on the client port of every node.
+// QueryService lets applications read the keyed state of a job of either mode (docs/guides/queries.md). It is on the client port of every node.
 type QueryServiceClient interface {
 	// Query reads keys or a page. After UNAVAILABLE a client tries another node, and so it does after UNIMPLEMENTED, which is the answer of an
-	// older node. The trailer holdfast-reason has the reason of an error (docs/errors.md), unless the node has refused the caller.
+	// older node. The trailer holdfast-reason has the reason of an error (docs/reference/errors.md), unless the node has refused the caller.
 	Query(ctx context.Context, in *QueryRequest, opts ...grpc.CallOption) (*QueryResponse, error)
 }
 
@@ -268,10 +268,10 @@ func (c *queryServiceClient) Query(ctx context.Context, in *QueryRequest, opts .
 // All implementations must embed UnimplementedQueryServiceServer
 // for forward compatibility.
 //
-// QueryService lets applications read the keyed state of a job of either mode (docs/queries.md). It is on the client port of every node.
+// QueryService lets applications read the keyed state of a job of either mode (docs/guides/queries.md). It is on the client port of every node.
 type QueryServiceServer interface {
 	// Query reads keys or a page. After UNAVAILABLE a client tries another node, and so it does after UNIMPLEMENTED, which is the answer of an
-	// older node. The trailer holdfast-reason has the reason of an error (docs/errors.md), unless the node has refused the caller.
+	// older node. The trailer holdfast-reason has the reason of an error (docs/reference/errors.md), unless the node has refused the caller.
 	Query(context.Context, *QueryRequest) (*QueryResponse, error)
 	mustEmbedUnimplementedQueryServiceServer()
 }

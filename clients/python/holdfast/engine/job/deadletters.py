@@ -1,4 +1,4 @@
-"""The destinations of records that fail (docs/failed-records.md)."""
+"""The destinations of records that fail (docs/guides/failed-records.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A job's policies for failed records, and the sinks of its dead letters (docs/failed-records.md)."""
+"""A job's policies for failed records, and the sinks of its dead letters (docs/guides/failed-records.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Records on which user code failed: how they are reported, and how many an attempt tolerates (docs/failed-records.md)."""
+"""Records on which user code failed: how they are reported, and how many an attempt tolerates (docs/guides/failed-records.md)."""
 
 from __future__ import annotations
 

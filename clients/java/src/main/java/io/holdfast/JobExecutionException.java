@@ -21,7 +21,7 @@ public final class JobExecutionException extends Exception {
         return exitStatus;
     }
 
-    /** Returns a reason from docs/errors.md, or STOPPED after a signal or {@code stop}. It may be empty. */
+    /** Returns a reason from docs/reference/errors.md, or STOPPED after a signal or {@code stop}. It may be empty. */
     public String getReason() {
         return reason;
     }

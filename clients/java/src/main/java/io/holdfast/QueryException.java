@@ -11,7 +11,7 @@ public final class QueryException extends IOException {
         this.reason = reason;
     }
 
-    /** Returns a reason from docs/errors.md such as {@code STATE_NOT_FOUND}, or else the name of a gRPC status. */
+    /** Returns a reason from docs/reference/errors.md such as {@code STATE_NOT_FOUND}, or else the name of a gRPC status. */
     public String getReason() {
         return reason;
     }

@@ -10,7 +10,7 @@ import java.util.List;
 
 /**
  * Says what happens when the program's code throws on a record, a window result, a joined pair or a timer. Pass an action to
- * {@code onRecordError} of an operator, a sink or the environment. Actions are immutable. docs/failed-records.md has the rules.
+ * {@code onRecordError} of an operator, a sink or the environment. Actions are immutable. docs/guides/failed-records.md has the rules.
  */
 public final class RecordErrorAction {
     final Policy policy;

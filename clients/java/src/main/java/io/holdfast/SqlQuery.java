@@ -23,7 +23,7 @@ import java.util.Map;
  *
  * <p>Rows are records or POJOs, and a field such as {@code customerId} is the column {@code customer_id}. Provisional values wait as
  * in {@link DataStream#finalResults()}. The nodes plan and run the query, so a wrong query fails {@code execute}, with its line and
- * column. docs/sql-in-programs.md has the rules.
+ * column. docs/guides/sql-in-programs.md has the rules.
  */
 public final class SqlQuery {
     /** An input. It has no stream if the query follows a table by itself. */

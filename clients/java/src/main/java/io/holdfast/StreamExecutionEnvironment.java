@@ -76,7 +76,7 @@ public final class StreamExecutionEnvironment {
 
     /**
      * Lets only records move event time ({@code pipeline.strict-time}). Each window then has one result, which does not depend on
-     * the pace of the input, and the last window waits for a later record. docs/time.md compares strict time with the default.
+     * the pace of the input, and the last window waits for a later record. docs/guides/time.md compares strict time with the default.
      */
     public StreamExecutionEnvironment enableStrictTime() {
         return set("pipeline.strict-time", "true");

@@ -35,9 +35,9 @@ class PagesTest {
     @Test
     void examplesCompile(@TempDir Path dir) throws Exception {
         StringBuilder source = new StringBuilder(PRELUDE);
-        for (String page : List.of("state.md", "time.md", "failed-records.md", "files.md", "formats.md", "postgres.md",
-                "postgres-source.md", "own-connectors.md", "reference/connectors.md", "observing.md", "testing-jobs.md",
-                "sql-in-programs.md")) {
+        for (String page : List.of("state.md", "guides/time.md", "guides/failed-records.md", "guides/files.md", "guides/formats.md",
+                "guides/postgres.md", "guides/postgres-source.md", "guides/own-connectors.md", "reference/connectors.md",
+                "guides/observing.md", "guides/testing-jobs.md", "guides/sql-in-programs.md")) {
             List<String> examples = EXAMPLE.matcher(Files.readString(Path.of("../../docs", page))).results().map(m -> m.group(1)).toList();
             assertFalse(examples.isEmpty(), page + " has no Java example");
             examples.forEach(source::append);

@@ -112,7 +112,7 @@ class PlanTest {
         assertTrue(Files.readString(Path.of("pom.xml")).contains("holdfast</artifactId>\n  <version>" + Program.VERSION + "<"));
     }
 
-    /** The lines that docs/migration.md shows as a diff are all that changed, but for imports. */
+    /** The lines that docs/guides/migration.md shows as a diff are all that changed, but for imports. */
     @Test
     void theExampleIsFlinksWithTheLinesThatThePageNames() throws IOException {
         List<String> flink = listing(Path.of("src/test/resources/CheckpointExample.flink.txt"));
@@ -120,7 +120,7 @@ class PlanTest {
         assertEquals(flink.size(), ours.size());
         String changes = IntStream.range(0, flink.size()).filter(i -> !flink.get(i).equals(ours.get(i)))
                 .mapToObj(i -> "-" + flink.get(i).strip() + "\n+" + ours.get(i).strip() + "\n").collect(Collectors.joining());
-        assertTrue(Files.readString(Path.of("../../docs/migration.md")).contains("```diff\n" + changes + "```"), changes);
+        assertTrue(Files.readString(Path.of("../../docs/guides/migration.md")).contains("```diff\n" + changes + "```"), changes);
     }
 
     private static List<String> listing(Path file) throws IOException {

@@ -8,7 +8,7 @@ import java.util.List;
 
 /**
  * A source of your own. It is exactly-once if reading from a cursor again returns what follows that cursor. To open and close a
- * connection, also extend {@link io.holdfast.functions.AbstractRichFunction}. docs/own-connectors.md has the rules.
+ * connection, also extend {@link io.holdfast.functions.AbstractRichFunction}. docs/guides/own-connectors.md has the rules.
  */
 @FunctionalInterface
 public interface CursorSource<T> extends Source<T, Object, Object>, Function {

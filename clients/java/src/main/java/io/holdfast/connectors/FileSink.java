@@ -5,7 +5,7 @@ import java.time.Duration;
 
 /**
  * Writes files to a directory below the nodes' {@code connector.allowed-roots}. Rows are buffered until there are enough to fill
- * a file, until the rollover interval has passed, or until the job ends. Methods change the sink and return it; docs/files.md has
+ * a file, until the rollover interval has passed, or until the job ends. Methods change the sink and return it; docs/guides/files.md has
  * the rules.
  */
 public final class FileSink<T> implements RowSink<T> {
@@ -38,7 +38,7 @@ public final class FileSink<T> implements RowSink<T> {
         return setProperty("sink.rolling-policy.file-size", String.valueOf(bytes));
     }
 
-    /** Sets any property listed in docs/connector-properties.md. */
+    /** Sets any property listed in docs/reference/connector-properties.md. */
     public FileSink<T> setProperty(String name, String value) {
         sink.setProperty(name, value);
         return this;

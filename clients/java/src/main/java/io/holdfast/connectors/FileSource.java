@@ -11,7 +11,7 @@ import java.time.Duration;
 /**
  * Reads a file, all files below a directory, or the files that match a pattern, each of them once. The nodes do the reading, so
  * the files must be below {@code connector.allowed-roots}. A path without a scheme is relative to the program's working
- * directory. Methods change the source and return it; docs/files.md has the rules.
+ * directory. Methods change the source and return it; docs/guides/files.md has the rules.
  */
 public final class FileSource<T> implements Source<T, Object, Object> {
     private final ConnectorSource<T> source;
@@ -49,7 +49,7 @@ public final class FileSource<T> implements Source<T, Object, Object> {
         return setProperty("event-time", column);
     }
 
-    /** Sets any property listed in docs/connector-properties.md. */
+    /** Sets any property listed in docs/reference/connector-properties.md. */
     public FileSource<T> setProperty(String name, String value) {
         source.setProperty(name, value);
         return this;

@@ -8,7 +8,7 @@ import java.util.Map;
 
 /**
  * Describes how the nodes turn files or Kafka messages into rows, and back. {@link Formats} creates a format, and each method
- * returns a copy. The nodes validate the properties, which docs/connector-properties.md lists.
+ * returns a copy. The nodes validate the properties, which docs/reference/connector-properties.md lists.
  */
 public record Format(Map<String, String> properties) {
     public Format {

@@ -3,7 +3,7 @@ package io.holdfast.connectors;
 import java.util.LinkedHashMap;
 import java.util.Map;
 
-/** Writes to an existing table. The nodes connect to the database, so the program needs no driver. docs/postgres.md has the rules. */
+/** Writes to an existing table. The nodes connect to the database, so the program needs no driver. See docs/guides/postgres.md. */
 public final class PostgresSink<T> implements RowSink<T> {
     /** Collects the settings of a sink. */
     public static final class Builder<T> {
@@ -33,7 +33,7 @@ public final class PostgresSink<T> implements RowSink<T> {
             return setProperty("password", reference);
         }
 
-        /** Sets any property listed in docs/connector-properties.md. */
+        /** Sets any property listed in docs/reference/connector-properties.md. */
         public Builder<T> setProperty(String name, String value) {
             properties.put(name, value);
             return this;

@@ -6,7 +6,7 @@ import java.util.Map;
 
 /**
  * Reads tables, and then follows their changes. The nodes connect to the database, so the program needs no driver. A URL has the
- * form {@code postgres://user@host:5432/database}. Methods change the source and return it; docs/postgres-source.md has the rules.
+ * form {@code postgres://user@host:5432/database}. Methods change the source and return it; docs/guides/postgres-source.md has the rules.
  */
 public final class PostgresSource<T> implements Source<T, Object, Object> {
     private final ConnectorSource<T> source;
@@ -46,7 +46,7 @@ public final class PostgresSource<T> implements Source<T, Object, Object> {
         return setProperty("event-time", column);
     }
 
-    /** Sets any property listed in docs/connector-properties.md. */
+    /** Sets any property listed in docs/reference/connector-properties.md. */
     public PostgresSource<T> setProperty(String name, String value) {
         source.setProperty(name, value);
         return this;

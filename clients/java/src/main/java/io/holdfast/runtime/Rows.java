@@ -24,7 +24,7 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 
 /**
- * Converts between values and rows (docs/formats.md). A field of the type Optional is null if and only if it is absent from the
+ * Converts between values and rows (docs/guides/formats.md). A field of the type Optional is null if and only if it is absent from the
  * row.
  */
 public final class Rows {

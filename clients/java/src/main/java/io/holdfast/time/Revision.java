@@ -6,7 +6,7 @@ import java.util.List;
 
 /**
  * Marks a window's result that replaces an earlier one. A revision happens when the clock or idleness has closed a window, and
- * more records then arrive for that window without being out of order. A job in strict time has no revisions. docs/time.md
+ * more records then arrive for that window without being out of order. A job in strict time has no revisions. docs/guides/time.md
  * explains revisions.
  *
  * @param replaces for a session, the sessions whose results the revision replaces. The list is empty for other windows, where
