@@ -5,7 +5,7 @@
 
   <groupId>io.holdfast</groupId>
   <artifactId>holdfast</artifactId>
-  <version>0.5.0</version>
+  <version>0.6.0</version>
   <name>Holdfast</name>
   <description>Stateful stream processing over Kafka, with the names of Flink's DataStream API</description>
   <url>https://github.com/holdfast-io/holdfast</url>

@@ -53,6 +53,7 @@ func TestOfClient_IsTheEditionOfItsRelease(t *testing.T) {
 		"holdfast-python 0.3.0": Release030, "holdfast-go 0.3.1-next": Release030,
 		"holdfast-go 0.4.0": Release030, "holdfast-python 0.4.0": Release030, "holdfast-java 0.4.0": Release030, "holdfast-typescript 0.4.0": Release030,
 		"holdfast-go 0.5.0": Release030, "holdfast-python 0.5.0": Release030, "holdfast-java 0.5.0": Release030, "holdfast-typescript 0.5.0": Release030,
+		"holdfast-go 0.6.0": Release030, "holdfast-python 0.6.0": Release030, "holdfast-java 0.6.0": Release030, "holdfast-typescript 0.6.0": Release030,
 		"ruby 0.1.0": Unnamed, "holdfast-go dev": Unnamed, "": Unnamed,
 	} {
 		if got := OfClient(client); got != want {

@@ -166,7 +166,7 @@ func (e *javaExample) prints(o *harness.Operator, want string) {
 // TestJava_QuickStart follows the page in an empty project: with the client from a clone, and then from the jar that this has made.
 // The blocks of the page are marked for the reader only to keep Maven out of TestPages_CommandsWork.
 func TestJava_QuickStart(t *testing.T) {
-	const page, jar = "docs/guides/quickstart-java.md", "holdfast-0.5.0.jar"
+	const page, jar = "docs/guides/quickstart-java.md", "holdfast-0.6.0.jar"
 	kafka, root, kept := harness.RequireEnv(t, harness.EnvBin, harness.EnvKafka)[1], harness.ModuleRoot(t), t.TempDir()
 	text := strings.ReplaceAll(readText(t, root, page), "```bash reader", "```bash")
 	follow := func(t *testing.T, without string, prepare func(folder string)) (folder string) {

@@ -2,4 +2,4 @@
 package version
 
 // Version is the version that every binary and the protocol's Welcome report.
-const Version = "0.5.0"
+const Version = "0.6.0"

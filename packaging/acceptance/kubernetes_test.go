@@ -36,7 +36,7 @@ func TestKubernetes_Small(t *testing.T) {
 
 	s.helm("rollback", "count", "1")
 	s.works("a rollback to the first version", 1)
-	s.jobRuns("0.5.0")
+	s.jobRuns("0.6.0")
 
 	s.upgrade("count", jobChart(t), "parallelism=4")
 	s.works("a change of the parallelism", 1)

@@ -24,7 +24,7 @@ import { type Job, sinksLeftOut } from "./job.js"
 import { type Logger, tee } from "./probe.js"
 import { checkSize } from "./reply.js"
 
-const CLIENT = "holdfast-typescript 0.5.0"
+const CLIENT = "holdfast-typescript 0.6.0"
 
 /** The error for a program that ends before its job has finished. */
 export class HoldfastError extends Error {

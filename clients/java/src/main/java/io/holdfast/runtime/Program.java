@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /** Handles the process as a whole: its release, its signals and its exit status. */
 public final class Program {
-    public static final String VERSION = "0.5.0";
+    public static final String VERSION = "0.6.0";
 
     private Program() {}
 
