@@ -32,7 +32,7 @@ JSON. The exit code is 1 if a count is wrong or a process did not recover.`,
 	cmd.Flags().BoolVar(&cfg.Keep, "keep", false, "keep the demo running until Ctrl-C, and print commands to try")
 	cmd.Flags().Float64Var(&cfg.RecordsPerSecond, "records-per-second", 200, "rate of the traffic")
 	cmd.Flags().StringVar(&cfg.Dir, "dir", "", "empty directory for data and logs, which stay (default: a temporary one)")
-	cmd.AddCommand(a.demoViewsCommand())
+	cmd.AddCommand(a.demoViewsCommand(), a.demoKafkaCommand(), a.demoWriteCommand(), a.demoReadCommand())
 	cmd.RunE = a.Do(func(ctx context.Context, _ []string) error {
 		if cfg.RecordsPerSecond < 1 || cfg.RecordsPerSecond > 10000 {
 			return exit.Errorf(exit.Usage, "--records-per-second must be from 1 to 10000, got %g", cfg.RecordsPerSecond)

@@ -1,5 +1,6 @@
 // Package demo shows Holdfast at work. It starts a cluster, a Kafka broker and a word-counting job, kills processes in turn with
 // SIGKILL, and checks that every record was counted exactly once. A second demo does the same to a view in a temporary PostgreSQL.
+// For a user's own first job, the package also serves the broker alone, and writes and reads its topics.
 package demo
 
 import (
