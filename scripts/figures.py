@@ -191,16 +191,6 @@ def flink() -> str:
     ])
 
 
-def flink_headline() -> list[list[str]]:
-    """The README's rows of the comparison with Flink."""
-    rows = []
-    for system in "go", "java":
-        c = comparison(system, "better")
-        what = f"windows, state, timers and joins in {NAMES[system]} against a warm Flink, each on its better backend"
-        rows.append([what, mean_and_spread([r["ratio"]["median"] for r in c["rows"]])])
-    return rows
-
-
 PYTHON_PEERS = "quix", "bytewax", "pathway"
 PYTHON_SYSTEMS = {"python": "", "python-sql": " with SQL on the nodes"}
 
@@ -438,28 +428,6 @@ def sql_small_node() -> str:
     return "\n\n".join([origin("sql-small-node"), summary])
 
 
-def views_headline() -> list[list[str]]:
-    """The README's rows on views."""
-    tpch_mean = statistics.geometric_mean(m["first/refresh"] for m in queries("tpch").values())
-    return [
-        [
-            f"eight served views of {number(large_rounds()[0]['orders'])} orders with `uuid` keys: adopting them all",
-            f"{large_ratio('adopt-cpu-s')} times the CPU of one `REFRESH` of all, which is {large_seconds('refresh-cpu-s')}",
-        ],
-        [
-            "their disk space and peak memory",
-            f"{large_size('disk')} of disk for a database of {large_size('database')}, and {large_size('peak')} of memory",
-        ],
-        ["an unrelated view, while they take 100 orders a second", f"at most {large_seconds('writes-age-s')} old"],
-        [
-            "those views after one update of a tenth of the orders' items",
-            f"a lag of {large_seconds('tenth-lag-s')}, whereas a refresh takes {large_seconds('refresh-s')}; "
-            f"the unrelated view is at most {large_seconds('tenth-age-s')} old",
-        ],
-        ["the first results of eight TPC-H queries, at scale 0.1", f"{number(tpch_mean)} times the CPU of one `REFRESH`, in the geometric mean"],
-    ]
-
-
 def sql_asof() -> str:
     """An as-of join beside Flink's temporal join."""
     if races("sql-asof"):
@@ -550,36 +518,43 @@ def large_state() -> str:
     return f"{origin('large-state')}\n\n{by_name('', columns)}"
 
 
-def spread(values: list[float]) -> str:
-    """The least and the most of the ratios of several cases."""
-    return f"from {number(min(values))} to {number(max(values))} times in {len(values)} cases"
+def failure_headline() -> list[str]:
+    faults = {path: m for path, m in result("sick-node")["benchmarks"].items() if path.endswith("/all")}
+    median = statistics.median(m["s-median"] for m in faults.values())
+    longest = max(m["s-longest"] for m in faults.values())
+    what = "pause in output when a node is killed, frozen, cut off or loses a resource"
+    return [what, f"{cell(median, 's')}, the median of {len(faults)} cases", cell(longest, "s")]
 
 
-def mean_and_spread(values: list[float]) -> str:
-    return f"{number(statistics.geometric_mean(values))} times in the geometric mean, {spread(values)}"
+def against_flink(what: str, each: list[float]) -> list[str]:
+    return [what, f"{cell(statistics.geometric_mean(each), 'times')}, the geometric mean of {len(each)} queries", cell(min(each), "times")]
 
 
-def large_state_ratios() -> str:
-    """Holdfast against Flink in records per core-second, at each size of the state."""
+def go_headline() -> list[str]:
+    each = [r["ratio"]["median"] for r in comparison("go", "better")["rows"]]
+    what, typical, worst = against_flink("throughput of Go against Flink, each on its better backend", each)
     rate = {(r["system"], r["gb"]): r["records_per_core_second"] for r in result("large-state")["results"]}
-    sizes = sorted({gb for _, gb in rate})
-    return ", ".join(f"{number(rate['holdfast', gb] / rate['flink', gb])} times at {gb:g} GB" for gb in sizes)
+    ratio, size = min((rate["holdfast", gb] / rate["flink", gb], gb) for _, gb in rate)
+    return [what, typical, f"{worst}; {cell(ratio, 'times')} for random updates of {size:g} GB of state"]
+
+
+def lag_headline() -> list[str]:
+    return [
+        f"lag of eight views of {number(large_rounds()[0]['orders'])} orders",
+        f"{large_seconds('writes-lag-s')} at 100 orders a second",
+        f"{large_seconds('tenth-lag-s')} after a bulk update; {large_seconds('rebuild-lag-s')} after the loss of Holdfast's disk",
+    ]
+
+
+def build_headline() -> list[str]:
+    worst = max(m["first/refresh"] for m in queries("tpch").values())
+    return ["CPU time to build views, against one `REFRESH`", f"{large_ratio('adopt-cpu-s')} times for those eight", f"{number(worst)} times for a TPC-H query"]
 
 
 def headline() -> str:
-    """The few figures of the README."""
-    rows = views_headline() + flink_headline()
-    each = list(race_ratios("sql-nexmark").values())
-    conditions = "5 million JSON events from Kafka, 10-second checkpoints, results dropped"
-    rows.append([f"Nexmark against a warm Flink SQL on the heap: {conditions}", mean_and_spread(each)])
-    rows.append(["random updates of large state in Go against Flink, on `rocksdb`", large_state_ratios()])
-    for system, how in PYTHON_SYSTEMS.items():
-        peers = [against(result("python"), system, peer) for peer in PYTHON_PEERS]
-        if least := [min(ratio[row] for ratio in peers if row in ratio) for row in rates(result("python"), system)]:
-            rows.append([f"Python{how} against the fastest of Quix Streams, Bytewax and Pathway", spread(least)])
-    each = [r["per_core_second"]["median"] for r in connector_ratios()]
-    rows.append(["PostgreSQL, Parquet and Avro in Go against a warm Flink", spread(each)])
-    return markdown(["", ""], rows)
+    """The five figures of the README, each with its worst case."""
+    nexmark = against_flink("throughput of SQL against Flink SQL, in Nexmark", list(race_ratios("sql-nexmark").values()))
+    return markdown(["", "typical", "worst case"], [failure_headline(), go_headline(), nexmark, lag_headline(), build_headline()])
 
 
 def replace(text: str, name: str, new: str) -> str:

@@ -2,7 +2,7 @@
 # modules.sh [--update] - what users of the module download, and whether they can install its commands.
 #
 # Publishes the commit in hand to a directory that the go command takes for a proxy. From there it installs holdfast
-# without building it, and tidies the program of the README in a cache of its own: scripts/modules.txt has the
+# without building it, and tidies an example program in a cache of its own: scripts/modules.txt has the
 # modules that are fetched, at most 40. --update writes that list. The program must also find its packages in a
 # workspace with the checkout.
 set -euo pipefail
@@ -38,7 +38,7 @@ if [ "${1:-}" = --update ]; then cp "$dir/fetched" "$list"; fi
 if ! diff -u "$list" "$dir/fetched" >"$dir/diff"; then
   sed -n '4,$p' "$dir/diff"
   for new in $(comm -13 "$list" "$dir/fetched"); do go mod why -m "$new" || true; done
-  echo "modules.sh: the program of the README fetches other modules than scripts/modules.txt says; if they are meant: scripts/modules.sh --update" >&2
+  echo "modules.sh: the example program fetches other modules than scripts/modules.txt says; if they are meant: scripts/modules.sh --update" >&2
   exit 1
 fi
 count=$(wc -l <"$dir/fetched")

@@ -17,6 +17,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
 // reader types the commands of one page.
@@ -70,13 +71,20 @@ func (r *reader) follow(blocks []*block) {
 	}
 }
 
-var created = regexp.MustCompile(`--create --topic (\S+)`)
+var (
+	created = regexp.MustCompile(`--create --topic (\S+)`)
+	// startedBroker matches the address of a broker that a page starts itself.
+	startedBroker = regexp.MustCompile(`holdfast demo kafka (\S+)`)
+)
 
-// names returns what the page calls things, and what they are here: Kafka, and topics that no other
+// names returns what the page calls things, and what they are here: Kafka, and ports and topics that no other
 // page or run has.
 func (r *reader) names(blocks []*block) *strings.Replacer {
 	pairs := []string{"localhost:9092", r.kafka}
 	for _, b := range blocks {
+		if m := startedBroker.FindStringSubmatch(b.text); m != nil {
+			pairs = append(pairs, m[1], testport.Free(r.t, 1)[0])
+		}
 		for _, m := range created.FindAllStringSubmatch(b.text, -1) {
 			own := harness.RandomName(m[1])
 			pairs = append(pairs, "-topic "+m[1], "-topic "+own, `"`+m[1]+`"`, `"`+own+`"`)

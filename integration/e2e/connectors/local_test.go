@@ -19,7 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-// The README's first job is killed together with its node. The same command finishes it, and a third run writes nothing more.
+// The Python client's first job is killed together with its node. The same command finishes it, and a third run writes nothing more.
 func TestRunLocal_ContinuesAfterAKill(t *testing.T) {
 	continuesAfterAKill(t, python(t, filepath.Join(harness.ModuleRoot(t), "clients", "python", "examples", "first_job", "job.py")))
 }
