@@ -38,7 +38,7 @@ type Node struct {
 	DataDir           string        `key:"data-dir" default:"holdfast-data" own:"true" about:"Directory for the node's identity, log and snapshots. Each node needs its own."`
 	InitialCluster    string        `key:"initial-cluster" derived:"a cluster of this node alone" about:"First members and their peer addresses, as name=host:port,name=host:port. The same list on each of them. It makes the cluster when a new data directory is first used. Later it only helps nodes that have moved to find each other."`
 	Join              string        `key:"join" default:"false" syntax:"join" about:"Become a member of a running cluster. true: wait for holdfast cluster add, with a new data directory; host:port, for an agent: the peer addresses of some members, comma-separated. Not together with initial-cluster. Ignored once the node is a member."`
-	Agent             bool          `key:"agent" default:"false" about:"Run as an agent: a member that never has a vote and that hosts operators beside it. It joins by itself at the addresses of join, and leaves when it is stopped. See docs/deployment.md."`
+	Agent             bool          `key:"agent" default:"false" about:"Run as an agent: a member that never votes, and hosts the operators beside it. It joins by itself at the addresses of join, and leaves when it is stopped. See docs/deployment.md."`
 	AgentTimeout      time.Duration `key:"agent-timeout" default:"10 min" min:"1 ms" about:"Silence after which an agent is removed. It joins again when it is back. An agent of an older build holds up a higher cluster version for as long. If session-timeout is longer, that counts."`
 	MaxClusterVersion uint64        `key:"max-cluster-version" derived:"the highest that the build supports" min:"1" about:"Highest cluster version that the node accepts. Set it to the cluster's present version during an upgrade to keep a downgrade possible, see docs/upgrades.md."`
 
@@ -113,7 +113,7 @@ type State struct {
 	// MemoryBudget limits the memory that jobs may use on the node. If MemoryBudget is 0, the budget is derived from the Go heap
 	// size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
-	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"Time for which the state of a job that was cancelled or has failed can still be had. See docs/reference/jobs.md. 0 s: it is deleted at once."`
+	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"How long the state of a cancelled or failed job is kept. See docs/reference/jobs.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.
 	TransferThreads uint32 `key:"state.backend.rocksdb.checkpoint.transfer.thread.num" default:"4" min:"1" max:"64" nearest:"true" about:"Files of a rocksdb checkpoint that are copied at a time."`
 }
@@ -146,7 +146,7 @@ func splitRoots(list string) (roots []string) {
 // S3 holds the keys s3.*, which have Flink's names.
 type S3 struct {
 	Endpoint  string `key:"s3.endpoint" old:"fs.s3a.endpoint" derived:"Amazon S3" about:"Server that speaks the S3 protocol, host:port or URL. With http:// the connection has no TLS."`
-	PathStyle bool   `key:"s3.path.style.access" old:"s3.path-style-access,fs.s3a.path.style.access" derived:"false for Amazon, Google and Alibaba, else true" about:"Where URLs have the bucket. true: in the path; false: in the host name."`
+	PathStyle bool   `key:"s3.path.style.access" old:"s3.path-style-access,fs.s3a.path.style.access" derived:"false for Amazon, Google and Alibaba, else true" about:"Put the bucket in the path of URLs instead of the host name."`
 	Region    string `key:"s3.region" old:"s3.endpoint.region,fs.s3a.endpoint.region" derived:"AWS_REGION, else the server is asked" about:"Region of the buckets."`
 	AccessKey string `key:"s3.access-key" old:"s3.access.key,fs.s3a.access.key" derived:"AWS_ACCESS_KEY_ID, else ~/.aws/credentials, else the role of the machine" secret:"true" about:"Access key for the buckets."`
 	SecretKey string `key:"s3.secret-key" old:"s3.secret.key,fs.s3a.secret.key" derived:"as s3.access-key" secret:"true" about:"Secret of s3.access-key."`

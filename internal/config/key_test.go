@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -118,6 +119,15 @@ func TestReference_PageIsCurrent(t *testing.T) {
 	keys, err := os.ReadFile(filepath.Join("..", "..", "clients", "python", "holdfast", "keys.json"))
 	if err != nil || !bytes.Equal(keys, ClientKeys()) {
 		t.Errorf("clients/python/holdfast/keys.json is not what internal/config says; run `make docs` (%v)", err)
+	}
+}
+
+func TestReference_HasEveryKey(t *testing.T) {
+	page := Reference()
+	for _, k := range slices.Concat(Keys(), ScriptKeys) {
+		if k.About == "" || !strings.Contains(page, "\n| `"+k.Name+"`") {
+			t.Errorf("the page does not describe %s", k.Name)
+		}
 	}
 }
 

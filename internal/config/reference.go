@@ -24,11 +24,12 @@ func Reference() string {
 	data := struct {
 		Node, Job []group
 		Own       []*Key
+		Script    []*Key
 		Reserved  any
 		Advices   []advice
 		Refused   map[string]refusal
 	}{
-		Reserved: reserved, Advices: advices(), Refused: flinkKeys().Refused,
+		Script: ScriptKeys, Reserved: reserved, Advices: advices(), Refused: flinkKeys().Refused,
 	}
 	for _, k := range Keys() {
 		groups := &data.Job

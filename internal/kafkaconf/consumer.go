@@ -2,6 +2,7 @@ package kafkaconf
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -100,10 +101,12 @@ func (c *consumer) table() Table {
 	return t
 }
 
+// readBySource lists the properties that the source reads itself.
+var readBySource = []string{"group.id", "auto.offset.reset", "partition.discovery.interval.ms", "commit.offsets.on.checkpoint", "default.api.timeout.ms"}
+
 // consumerWithoutEffect lists the properties that are accepted and ignored, whatever their values.
-var consumerWithoutEffect = append([]string{
-	// The source reads these itself.
-	"group.id", "auto.offset.reset", "partition.discovery.interval.ms", "commit.offsets.on.checkpoint", "default.api.timeout.ms",
+var consumerWithoutEffect = slices.Concat(readBySource, []string{
+	// The source controls these.
 	"enable.auto.commit", "auto.commit.enable", "auto.commit.interval.ms", "enable.auto.offset.store", "enable.partition.eof",
 	// The consumer never joins the group.
 	"session.timeout.ms", "heartbeat.interval.ms", "max.poll.interval.ms", "coordinator.query.interval.ms",
@@ -112,4 +115,4 @@ var consumerWithoutEffect = append([]string{
 	// Queues and threads of librdkafka.
 	"queued.min.messages", "fetch.queue.backoff.ms", "fetch.error.backoff.ms",
 	"consume.callback.max.messages", "message.max.bytes", "max.in.flight", "max.in.flight.requests.per.connection",
-}, withoutEffect...)
+}, withoutEffect)

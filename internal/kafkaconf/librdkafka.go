@@ -34,8 +34,7 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	if !confined {
 		c.ReadFile = readFiles
 	}
-	maps.Copy(t.Setters, c.always())
-	maps.Copy(t.Setters, c.keySetters())
+	c.addCommonSetters(t)
 	t.Surroundings = Surroundings{Tokens: c.Token != nil, Machine: !confined}
 	given := withEffect(t, properties, without)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
@@ -48,6 +47,12 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 		return nil, err
 	}
 	return c.Options()
+}
+
+// addCommonSetters adds the properties that librdkafka's consumers and producers share.
+func (c *Connection) addCommonSetters(t Table) {
+	maps.Copy(t.Setters, c.always())
+	maps.Copy(t.Setters, c.keySetters())
 }
 
 // withEffect drops the properties that have no effect: the properties listed in `without`, and the TLS and SASL properties that

@@ -2,14 +2,18 @@ package daemon
 
 import (
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/kafkaconf"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/csv"
@@ -21,22 +25,74 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 )
 
+const propertiesPage = "../../docs/reference/connector-properties.md"
+
 func TestConnectors_PageIsTheTable(t *testing.T) {
-	const page = "../../docs/reference/connector-properties.md"
 	table, err := newConnectors(nil, nil)
 	require.NoError(t, err)
-	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code. [Kafka](kafka.md#properties) has its own list.\n" +
+	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code.\n" +
 		"These are the defaults of a new job. A source or sink keeps [the defaults of the release](../upgrades.md#defaults) that its property `defaults` names.\n" +
-		sections("source", table.Sources) + sections("sink", table.Sinks) + "\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
+		sections("source", table.Sources) + sections("sink", table.Sinks) + kafkaSection() +
+		"\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
 		"\n## Formats\n" + formatSections()
 	if *update {
-		require.NoError(t, os.WriteFile(page, []byte(want), 0o644))
+		require.NoError(t, os.WriteFile(propertiesPage, []byte(want), 0o644))
 	}
-	if got, err := os.ReadFile(page); string(got) != want {
-		t.Errorf("%s does not match the connectors' settings (%v); run `make docs`", page, err)
+	if got, err := os.ReadFile(propertiesPage); string(got) != want {
+		t.Errorf("%s does not match the connectors' settings (%v); run `make docs`", propertiesPage, err)
 	}
+}
+
+// declaredProperty matches the tag of a property's field, and the constant of a property that has no field.
+var declaredProperty = regexp.MustCompile("(?:`key:|[a-z]Property += )\"([^\"]+)\"")
+
+// The page is generated from lists of settings, so this test looks in the code for properties that those lists lack.
+func TestConnectors_PageHasEveryProperty(t *testing.T) {
+	page, err := os.ReadFile(propertiesPage)
+	require.NoError(t, err)
+	for _, dir := range []string{"../connector", "../../internal/rows", "../../clients/go/kafka"} {
+		found := 0
+		err := filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil || filepath.Ext(path) != ".go" || strings.HasSuffix(path, "_test.go") {
+				return err
+			}
+			code, err := os.ReadFile(path)
+			for _, m := range declaredProperty.FindAllStringSubmatch(string(code), -1) {
+				found++
+				if !strings.Contains(string(page), "`"+m[1]+"`") {
+					t.Errorf("%s declares the property %s, which %s lacks", path, m[1], propertiesPage)
+				}
+			}
+			return err
+		})
+		require.NoError(t, err)
+		if found == 0 {
+			t.Errorf("%s declares no properties; has its code moved?", dir)
+		}
+	}
+}
+
+// kafkaSection lists Kafka's properties by the clients that take them.
+func kafkaSection() string {
+	sources, sinks, published := kafkaconf.ConsumerProperties(), kafkaconf.ProducerProperties(), kafka.SinkProperties()
+	inPrograms := intersection(sources, sinks)
+	everywhere := intersection(inPrograms, published)
+	row := func(of string, names, listed []string) string {
+		names = slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return slices.Contains(listed, name) })
+		return fmt.Sprintf("| %s | `%s` |\n", of, strings.Join(names, "`, `"))
+	}
+	return "\n## Kafka\n\nThe meanings are Kafka's and librdkafka's, with [some differences](kafka.md#properties).\n" +
+		"Nodes refuse `*.location`, so give them the PEM itself.\n\n| of | properties |\n| --- | --- |\n" +
+		row("all sources and sinks", everywhere, nil) + row("all but exactly-once sinks", inPrograms, everywhere) +
+		row("sources", sources, inPrograms) + row("sources in SQL", kafka.SourceProperties(), nil) +
+		row("exactly-once sinks", published, everywhere) + row("other sinks", sinks, inPrograms)
+}
+
+func intersection(a, b []string) []string {
+	return slices.DeleteFunc(slices.Clone(a), func(name string) bool { return !slices.Contains(b, name) })
 }
 
 func sections[K connector.Kind](noun string, kinds map[string]K) (text string) {

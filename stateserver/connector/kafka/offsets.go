@@ -16,6 +16,9 @@ const (
 	stopPrefix  = "scan.bounded"
 )
 
+// offsetSuffixes are the endings of the properties that takeOffsets reads.
+var offsetSuffixes = []string{".mode", ".timestamp-millis", ".reset-strategy", ".specific-offsets"}
+
 // takeOffsets removes the properties with the given prefix, and returns the offsets that they describe, or nil if there are no such
 // properties.
 func takeOffsets(properties map[string]string, prefix string) (*client.OffsetsInitializer, error) {

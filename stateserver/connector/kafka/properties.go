@@ -53,6 +53,12 @@ func (s *settings) table() kafkaconf.Table {
 	return t
 }
 
+// SinkProperties returns the names of the producer's properties, for the reference page.
+func SinkProperties() []string {
+	s := defaultSettings()
+	return slices.Collect(maps.Keys(s.table().Setters))
+}
+
 // leastRequest is the smallest request size that leaves room for records.
 const leastRequest = 2 * requestRoom
 

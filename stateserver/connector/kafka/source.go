@@ -19,8 +19,17 @@ const patternProperty = "topic-pattern"
 // Source implements [connector.Source] with the Go client's Kafka source.
 type Source struct{}
 
-// Settings implements [connector.Source]. docs/reference/kafka.md lists the properties.
+// Settings implements [connector.Source]. The properties are those of [SourceProperties] and of the Go client.
 func (Source) Settings() []any { return nil }
+
+// SourceProperties returns the names of the properties that only a source on the nodes has, for the reference page.
+func SourceProperties() []string {
+	names := []string{patternProperty}
+	for _, suffix := range offsetSuffixes {
+		names = append(names, startPrefix+suffix, stopPrefix+suffix)
+	}
+	return names
+}
 
 // Traits implements [connector.Source].
 func (Source) Traits(spec connector.Spec) *holdfastv1.SourceTraits {
