@@ -7,7 +7,7 @@
   <artifactId>holdfast</artifactId>
   <version>0.6.0</version>
   <name>Holdfast</name>
-  <description>Stateful stream processing over Kafka, with the names of Flink's DataStream API</description>
+  <description>Stateful stream processing for Kafka, PostgreSQL and files, with the names of Flink's DataStream API</description>
   <url>https://github.com/holdfast-io/holdfast</url>
   <licenses>
     <license>

@@ -12,7 +12,7 @@ vendor: The Holdfast Authors
 homepage: https://github.com/holdfast-io/holdfast
 license: Apache-2.0
 description: |-
-  Stateful stream processing on Kafka for programs in any language
+  Stateful stream processing for Kafka, PostgreSQL and files
   The node holdfastd, the command line holdfast, and systemd units for both.
 umask: 0o022
 

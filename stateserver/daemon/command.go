@@ -80,9 +80,9 @@ func command(run func(context.Context, Config) error) (cmd *cobra.Command, start
 	cmd = &cobra.Command{
 		Use:   "holdfastd",
 		Short: "One node of a Holdfast cluster",
-		Long: `holdfastd is one node: it keeps a copy of the replicated state, hosts operator
-streams, and leads the cluster when it is elected. Without flags it is a cluster
-of one for development, in ./holdfast-data.
+		Long: `holdfastd is one node of a Raft group. It keeps the state of operators, runs SQL
+jobs and connectors, and coordinates checkpoints when it is the leader. Without
+flags it is a cluster of one for development, in ./holdfast-data.
 
 Every flag can also be set in a file or in the environment; flags take precedence.
 docs/configuration.md explains each of them, and "holdfast config check FILE"

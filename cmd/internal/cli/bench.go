@@ -21,9 +21,9 @@ const benchProgram = "holdfast-bench"
 
 func (a *app) benchCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "bench", GroupID: core.GroupOther, Short: "Run benchmarks against a cluster on this machine",
-		Long: `Runs the separate program holdfast-bench with the same arguments. It must be in the directory of
-this program or in PATH. To build it, run this in a clone of Holdfast:
+		Use: "bench", GroupID: core.GroupOther, Short: "Run benchmarks, with a program that you build from source",
+		Long: `Runs the separate program holdfast-bench with the same arguments. The packages of Holdfast do not
+include it. It must be in the directory of this program or in PATH. To build it, run this in a clone of Holdfast:
 
   make build-bench
 

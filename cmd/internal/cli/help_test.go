@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
@@ -65,6 +66,17 @@ func TestHelp_EveryCommandIsDocumented(t *testing.T) {
 		if !strings.Contains(text, "`holdfast help flags`") {
 			t.Errorf("%s does not say where the other flags are", c.CommandPath())
 		}
+	})
+}
+
+// pflag takes the first words in backquotes as the name of a flag's value, even if they were meant as a command.
+func TestHelp_ValuesOfFlagsAreOneWord(t *testing.T) {
+	walk((&app{&core.App{}}).root(), func(c *cobra.Command) {
+		c.LocalFlags().VisitAll(func(f *pflag.Flag) {
+			if value, _ := pflag.UnquoteUsage(f); strings.Contains(value, " ") {
+				t.Errorf("%s: the help shows --%s %s", c.CommandPath(), f.Name, value)
+			}
+		})
 	})
 }
 

@@ -28,8 +28,8 @@ type app struct{ *core.App }
 func (a *app) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:     "holdfast",
-		Short:   "Run and administer stateful stream processing over Kafka",
-		Example: "  holdfast demo\n  holdfast cluster start\n  holdfast run -- ./my-program\n  holdfast list",
+		Short:   "Run stateful stream processing, and keep PostgreSQL views current",
+		Example: "  holdfast demo\n  holdfast cluster start\n  holdfast run -- ./my-program\n  holdfast list\n  holdfast sql serve --local --database postgres://app@localhost/shop",
 	}
 	root.RunE = func(*cobra.Command, []string) error {
 		_, err := fmt.Fprint(a.Stdout, firstScreen)

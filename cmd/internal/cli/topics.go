@@ -11,7 +11,7 @@ import (
 )
 
 // firstScreen is printed when the program is run without arguments.
-const firstScreen = `holdfast: stateful stream processing over Kafka
+const firstScreen = `holdfast: stateful stream processing for Kafka, PostgreSQL and files
 
   holdfast demo                       watch it lose nodes and still count right
   holdfast cluster start              start three nodes on this machine
@@ -21,6 +21,7 @@ const firstScreen = `holdfast: stateful stream processing over Kafka
   holdfast state list JOB             read its state
   holdfast drill JOB                  test it while its processes are killed
   holdfast stop JOB                   end it with a savepoint
+  holdfast sql serve --database URL   keep the views of a database current
 
 ` + "`holdfast help` lists all commands, `holdfast help flags` the flags of each.\n"
 
@@ -60,7 +61,7 @@ const environmentHelp = `A flag takes precedence over a variable.
   HOLDFAST_...       keys of that file, for ` + "`config show`" + `, nodes and
                      programs; see docs/configuration.md
   HOLDFASTD          the holdfastd program that ` + "`cluster start`" + ` starts
-  DATABASE_URL       the database of ` + "`sql serve`" + `; as --database
+  DATABASE_URL       the database of ` + "`sql serve`" + ` and ` + "`sql health`" + `; as --database
   NO_COLOR           if set to anything: no colours; as --no-color
   TERM               if it is dumb: no colours
   XDG_CONFIG_HOME    directory of holdfast/contexts.yaml, the contexts, and of

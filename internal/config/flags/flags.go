@@ -3,6 +3,7 @@ package flags
 
 import (
 	"strings"
+	"unicode"
 
 	"github.com/spf13/pflag"
 
@@ -65,7 +66,9 @@ func (s *Set) Values() []config.FlagValue {
 // `usage` returns a flag's help text: one clause in the style of other commands, followed by the default.
 func usage(k *config.Key) string {
 	text := k.Summary()
-	text = strings.ToLower(text[:1]) + text[1:]
+	if !unicode.IsUpper(rune(text[1])) { // an acronym keeps its capitals
+		text = strings.ToLower(text[:1]) + text[1:]
+	}
 	if k.Values != nil {
 		var words []string
 		for _, w := range k.Values {

@@ -38,6 +38,16 @@ func TestRegister_FlagsOfEveryNodeKey(t *testing.T) {
 	}
 }
 
+func TestRegister_AcronymsKeepTheirCapitals(t *testing.T) {
+	fs := pflag.NewFlagSet("holdfastd", pflag.ContinueOnError)
+	Register(fs)
+	for flag, want := range map[string]string{"tracing-endpoint": "URL of ", "name": "name of "} {
+		if got := fs.Lookup(flag).Usage; !strings.HasPrefix(got, want) {
+			t.Errorf("the help of --%s is %q, want it to begin with %q", flag, got, want)
+		}
+	}
+}
+
 func TestRegister_HelpHasTypesAndDefaults(t *testing.T) {
 	help := ""
 	for _, g := range Register(pflag.NewFlagSet("holdfastd", pflag.ContinueOnError)).Groups {

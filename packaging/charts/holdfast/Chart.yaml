@@ -1,6 +1,6 @@
 apiVersion: v2
 name: holdfast
-description: A cluster of Holdfast, stateful stream processing on Kafka for programs in any language
+description: A cluster of Holdfast, stateful stream processing for Kafka, PostgreSQL and files
 type: application
 version: 0.6.0
 appVersion: 0.6.0

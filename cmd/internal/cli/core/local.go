@@ -17,7 +17,7 @@ import (
 
 // DirFlag adds --dir to a command that acts on a local cluster.
 func DirFlag(cmd *cobra.Command, dir *string) {
-	cmd.Flags().StringVar(dir, "dir", "", "directory of the local cluster (default: the current one, which `cluster start` chose)")
+	cmd.Flags().StringVar(dir, "dir", "", "`directory` of the local cluster (default: the current one, which holdfast cluster start chose)")
 }
 
 // OpenLocal opens the local cluster in dir, or else the current one, and directs later calls to that cluster's nodes.

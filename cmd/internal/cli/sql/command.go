@@ -39,7 +39,7 @@ type command struct {
 func Command(app *core.App) *cobra.Command {
 	c := &command{App: app}
 	cmd := &cobra.Command{
-		Use: "sql [flags] FILE", GroupID: core.GroupJobs, Short: "Maintain the result of a query incrementally", Args: cobra.MaximumNArgs(1),
+		Use: "sql [flags] FILE", GroupID: core.GroupJobs, Short: "Maintain PostgreSQL views, and run SQL over Kafka and files", Args: cobra.MaximumNArgs(1),
 		Long: `Runs a script in PostgreSQL's SQL, from FILE, from -c, or from standard input if FILE is -. The
 script is one job, which the nodes run themselves.
 
@@ -91,7 +91,7 @@ func (c *command) jobFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&c.password, "password", "", "`reference` to the secret of the nodes that has the database's password")
 	flags.IntVarP(&c.parallelism, "parallelism", "p", 0, "`number` of subtasks for each operator that can have several (default 1)")
-	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides SET; may be repeated")
+	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides a script's SET; may be repeated. docs/configuration.md lists the keys")
 	flags.BoolVar(&c.rebuild, "rebuild", false, "drop the job's state, read the sources again, and then replace the results")
 	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
 }
