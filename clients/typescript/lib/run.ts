@@ -24,14 +24,14 @@ import { type Job, sinksLeftOut } from "./job.js"
 import { type Logger, tee } from "./probe.js"
 import { checkSize } from "./reply.js"
 
-const CLIENT = "holdfast-typescript 0.5.0"
+const CLIENT = "holdfast-typescript 0.6.0"
 
 /** The error for a program that ends before its job has finished. */
 export class HoldfastError extends Error {
   override readonly name = "HoldfastError"
   /**
-   * A reason from docs/errors.md such as `INVALID_JOB_SPEC`, or `STOPPED` after a signal, or `INVALID_SETTING`. It may be
-   * empty.
+   * A reason from docs/reference/errors.md such as `INVALID_JOB_SPEC`, or `STOPPED` after a signal, or `INVALID_SETTING`. It may
+   * be empty.
    */
   readonly reason: string
   /** 78 if restarting cannot help, otherwise 1. */
