@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -28,11 +29,10 @@ func (a *amender) findResult(like *planv1.Result) (*planv1.Operator, int) {
 
 // inputsOf returns the edges that bring the rows of a result.
 func (a *amender) inputsOf(gate *planv1.Operator, index int) []*planv1.Input {
-	inputs, _ := partition(gate.GetInputs(), func(in *planv1.Input) bool {
+	return lists.Filter(gate.GetInputs(), func(in *planv1.Input) bool {
 		source := a.Plan.Operators[in.Operator].GetSource()
 		return int(in.Side) == index && (source == nil || source.Relations[in.Relation].Premises == nil)
 	})
-	return inputs
 }
 
 func (a *amender) amendResult() error {

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -87,11 +88,7 @@ func nameTables(o *planv1.Operator) {
 	case source.GetSeparate():
 		connector = source.Connector
 		o.Description = "FROM "
-		for _, r := range slices.Concat(source.Relations, catalog.Watched(source)) {
-			if catalog.IsTable(r) {
-				tables = append(tables, catalog.Name{Schema: r.Schema, Name: r.Name})
-			}
-		}
+		tables = TablesOf(o)
 	case gate.GetSeries() != "":
 		connector = gate.Connector
 		o.Description = "INTO "
@@ -104,6 +101,15 @@ func nameTables(o *planv1.Operator) {
 		connector.Topics = []string{catalog.NoTables}
 	}
 	o.Description = shorten(o.Description+list(connector.Topics), maxDescription)
+}
+
+// TablesOf returns the tables that an operator reads or watches, if it is a source.
+func TablesOf(o *planv1.Operator) []catalog.Name {
+	if o.GetSource() == nil {
+		return nil
+	}
+	tables := lists.Filter(slices.Concat(o.GetSource().Relations, catalog.Watched(o.GetSource())), catalog.IsTable)
+	return lists.Map(tables, func(r *planv1.Relation) catalog.Name { return catalog.Name{Schema: r.Schema, Name: r.Name} })
 }
 
 // IsGrafted reports whether a result was added to a running job. Any other result belongs to the job's first plan.

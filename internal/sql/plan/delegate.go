@@ -113,9 +113,9 @@ func (r *rewriter) delegateInJoin(n *logical.Node) *logical.Node {
 		return logical.Rewrite(e, func(part *planv1.Expr) *planv1.Expr {
 			switch {
 			case usesOnly(part, 0, width):
-				return shifted(left.extract(part, nil), far)
+				return shift(left.extract(part, nil), far)
 			case usesOnly(part, width, n.Width()):
-				return shifted(right.extract(shifted(part, -width), nil), width)
+				return shift(right.extract(shift(part, -width), nil), width)
 			}
 			return nil
 		})
@@ -128,10 +128,6 @@ func (r *rewriter) delegateInJoin(n *logical.Node) *logical.Node {
 	})
 	joined := n.With(left.node(), right.node())
 	return r.delegateInFilter(joined.Select(slices.Delete(joined.Columns(), width, width+len(left.Calls))[:n.Width()]), after)
-}
-
-func shifted(e *planv1.Expr, distance int) *planv1.Expr {
-	return logical.Shift([]*planv1.Expr{e}, distance)[0]
 }
 
 // takePairConditions removes and returns the conditions of a join with calls over both sides, and the later ones that they may guard.

@@ -36,9 +36,6 @@ func (l *callList) node() *logical.Node {
 	return logical.New(logical.Delegate{Delegate: l.Delegate}, l.input)
 }
 
-// continuesIf has the test that an argument must pass before a function needs its next one.
-var continuesIf = map[string]string{"and": "is not false", "or": "is not true", "coalesce": "is null"}
-
 // extract replaces the delegated calls in e with their answers. Nobody evaluates e on a row for which one of the guards is false.
 func (l *callList) extract(e *planv1.Expr, guards []*planv1.Expr) *planv1.Expr {
 	switch {
@@ -53,8 +50,8 @@ func (l *callList) extract(e *planv1.Expr, guards []*planv1.Expr) *planv1.Expr {
 		with := func(test string) []*planv1.Expr {
 			return append(slices.Clip(guards), logical.Apply(test, arguments[i-1]))
 		}
-		if i > 0 && continuesIf[name] != "" {
-			guards = with(continuesIf[name])
+		if i > 0 && undecided[name] != "" {
+			guards = with(undecided[name])
 		}
 		own := guards
 		if name == "case" && i%2 == 1 {
@@ -62,7 +59,7 @@ func (l *callList) extract(e *planv1.Expr, guards []*planv1.Expr) *planv1.Expr {
 		}
 		arguments = append(arguments, l.extract(argument, own))
 	}
-	return &planv1.Expr{Type: e.Type, Node: &planv1.Expr_Call{Call: &planv1.Call{Function: e.GetCall().Function, Arguments: arguments}}}
+	return withArguments(e, arguments...)
 }
 
 // add adds a call unless the list has it, and returns the expression that takes its place.

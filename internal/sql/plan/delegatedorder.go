@@ -96,9 +96,7 @@ func (r *rewriter) delegateExtremes(n *logical.Node) *logical.Node {
 // firstValues returns the first value of a node's last column for each group of the other columns. It sets the column of `order`.
 func (r *rewriter) firstValues(in *logical.Node, order *planv1.SortKey) *logical.Node {
 	order.Column = uint32(in.Width() - 1)
-	top := &planv1.Top{Order: []*planv1.SortKey{order}, Ranking: planv1.Ranking_RANKING_ROW_NUMBER, Limit: new(uint64(1))}
-	for i, t := range in.Types[:order.Column] {
-		top.Partition = append(top.Partition, &planv1.SortKey{Column: uint32(i), Type: t})
-	}
+	top := firstRowOf(in, logical.Range(in.Width()-1))
+	top.Order = []*planv1.SortKey{order}
 	return r.ranked(in, top)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
@@ -122,15 +123,18 @@ func keepFirstRows(outputs []*logical.Output) {
 		if o.DoNothing == nil || o.Table.Endpoint.Connector == logical.Postgres {
 			continue
 		}
-		top := &planv1.Top{Ranking: planv1.Ranking_RANKING_ROW_NUMBER, Limit: new(uint64(1))}
-		for _, i := range o.DoNothing.Columns {
-			top.Partition = append(top.Partition, &planv1.SortKey{Column: i, Type: o.Query.Types[i]})
-		}
+		top := firstRowOf(o.Query, ints(o.DoNothing.Columns))
 		if ends(o.Query) {
 			top.Order = o.Order
 		}
 		o.Query = logical.New(logical.Top{Top: top}, o.Query)
 	}
+}
+
+// firstRowOf returns a top that keeps one row for each value of some columns.
+func firstRowOf(n *logical.Node, columns []int) *planv1.Top {
+	keys := lists.Map(columns, func(i int) *planv1.SortKey { return &planv1.SortKey{Column: uint32(i), Type: n.Types[i]} })
+	return &planv1.Top{Partition: keys, Ranking: planv1.Ranking_RANKING_ROW_NUMBER, Limit: new(uint64(1))}
 }
 
 // completeWrites says how the rows of a result with a key are written, if that key may come again.

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
@@ -23,11 +24,10 @@ func declareTable(s *planv1.Source, r *planv1.Relation, all []*planv1.Column) {
 	if s.Encoding == planv1.Encoding_ENCODING_TUPLES {
 		return
 	}
-	d := &planv1.TableDeclaration{}
+	d := &planv1.TableDeclaration{Columns: lists.Map(all, func(c *planv1.Column) *planv1.Column {
+		return &planv1.Column{Name: c.Name, Field: c.Field, Metadata: c.Metadata, InKey: c.InKey}
+	})}
 	s.Declaration = d
-	for _, c := range all {
-		d.Columns = append(d.Columns, &planv1.Column{Name: c.Name, Field: c.Field, Metadata: c.Metadata, InKey: c.InKey})
-	}
 	for i, c := range r.Columns {
 		if c.MostlyTyped {
 			d.Notices = append(d.Notices, bind.WhyText(c))
@@ -109,11 +109,7 @@ func declareSinkColumns(gate *planv1.Gate, columns []*planv1.Column) {
 }
 
 func notation(names, types []string) string {
-	var columns []string
-	for i, name := range names {
-		columns = append(columns, "`"+strings.ReplaceAll(name, "`", "``")+"` "+types[i])
-	}
-	return strings.Join(columns, ", ")
+	return lists.Join(logical.Range(len(names)), ", ", func(i int) string { return "`" + strings.ReplaceAll(names[i], "`", "``") + "` " + types[i] })
 }
 
 func formatType(c *planv1.Column, withDigits bool) string {

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
@@ -22,10 +23,7 @@ func (g *grafter) readTables(o *planv1.Operator, result *planv1.Result) {
 		wanted := g.relationOf(e.from.Inputs[0])
 		e.from, e.parts = g.tableLike(e.from, result)
 		g.ends[in] = e
-		stored := &planv1.Relation{}
-		for _, part := range e.parts {
-			stored.Columns = append(stored.Columns, g.relationOf(part).Columns...)
-		}
+		stored := &planv1.Relation{Columns: lists.FlatMap(e.parts, func(part *planv1.Input) []*planv1.Column { return g.relationOf(part).Columns })}
 		picks := logical.Map(wanted.Columns, func(c *planv1.Column) *planv1.Expr { return expr.Column(columnLike(stored, c), c.Type) })
 		in.Steps = slices.Insert(in.Steps, 0, projection(picks))
 		if !g.fresh[e.parts[len(e.parts)-1]] { // otherwise the edge gets each row when that part arrives
@@ -123,9 +121,7 @@ func withColumns(r *planv1.Relation, columns []*planv1.Column) *planv1.Relation 
 	narrow := proto.CloneOf(r)
 	narrow.Columns = append(pick(r.Columns, ints(r.Key)), columns...)
 	narrow.Generated = nil
-	for i := range narrow.Key {
-		narrow.Key[i] = uint32(i)
-	}
+	narrow.Key = uints(logical.Range(len(r.Key)))
 	return narrow
 }
 
@@ -139,9 +135,7 @@ func columnNamed(r *planv1.Relation, name string) int {
 
 // merged returns `stored` with the further columns of `wanted`, or nil unless both describe one table in the same way.
 func merged(stored, wanted *planv1.Relation) *planv1.Relation {
-	keyOf := func(r *planv1.Relation) []string {
-		return logical.Map(pick(r.Columns, ints(r.Key)), (*planv1.Column).GetName)
-	}
+	keyOf := func(r *planv1.Relation) []string { return namesOf(pick(r.Columns, ints(r.Key))) }
 	switch {
 	case stored.Schema != wanted.Schema || stored.Name != wanted.Name || !catalog.IsTable(stored) || !catalog.IsTable(wanted),
 		stored.InsertsOnly != wanted.InsertsOnly || !slices.Equal(keyOf(stored), keyOf(wanted)),

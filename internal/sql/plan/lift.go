@@ -121,11 +121,16 @@ func splitSide(n *logical.Node, padded bool) (*logical.Node, []*planv1.Expr) {
 		return n, n.Columns()
 	}
 	lower = lower.Select(append(lower.Columns(), logical.True()))
-	return lower, logical.Map(upper, func(e *planv1.Expr) *planv1.Expr {
+	return lower, paddedBy(lower.Column(lower.Width()-1), upper)
+}
+
+// paddedBy makes values null unless `matched` is true. An outer join has done that to plain columns already.
+func paddedBy(matched *planv1.Expr, values []*planv1.Expr) []*planv1.Expr {
+	return logical.Map(values, func(e *planv1.Expr) *planv1.Expr {
 		if isColumn(e) {
 			return e
 		}
-		return logical.When(lower.Column(lower.Width()-1), e)
+		return logical.When(matched, e)
 	})
 }
 

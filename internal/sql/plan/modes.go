@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
@@ -29,15 +30,9 @@ func (v View) Mode() string {
 }
 
 // Views returns the materialized views of a plan.
-func Views(p *planv1.Plan) (all []View) {
-	for _, op := range p.GetOperators() {
-		for _, r := range op.GetGate().GetResults() {
-			if r.Owned {
-				all = append(all, ViewOf(p, r))
-			}
-		}
-	}
-	return all
+func Views(p *planv1.Plan) []View {
+	results := lists.FlatMap(p.GetOperators(), func(op *planv1.Operator) []*planv1.Result { return op.GetGate().GetResults() })
+	return lists.Map(lists.Filter(results, (*planv1.Result).GetOwned), func(r *planv1.Result) View { return ViewOf(p, r) })
 }
 
 // ViewOf describes one result of a plan. A recomputed view has a relation with the id of its build or, in a job's first plan, with
@@ -84,9 +79,7 @@ func setRecomputation(source *planv1.Source, r *planv1.Recomputation) {
 		return
 	}
 	source.Recomputation = r
-	source.Connector.Topics = logical.Map(r.Watched, func(t *planv1.Relation) string {
-		return (&catalog.Table{Schema: t.Schema, Name: t.Name}).QuotedName()
-	})
+	source.Connector.Topics = logical.Map(r.Watched, func(t *planv1.Relation) string { return catalog.Name{Schema: t.Schema, Name: t.Name}.Quoted() })
 	if len(r.Watched) == 0 {
 		source.Connector.Topics = []string{catalog.NoTables}
 	}

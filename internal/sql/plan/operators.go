@@ -194,9 +194,7 @@ func addSteps(edge *planv1.Input, n *logical.Node) {
 	case logical.Is[logical.Repeat](n):
 		edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Repeat{Repeat: all[0]}})
 	case logical.Is[logical.Filter](n):
-		for _, e := range all {
-			edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Filter{Filter: e}})
-		}
+		edge.Steps = append(edge.Steps, logical.Map(all, filterStep)...)
 	}
 	edge.Steps = append(edge.Steps, picks...)
 }

@@ -194,9 +194,7 @@ func perRowBody(chain []*logical.Node, parameters []*planv1.Expr) *planv1.Plan {
 		case logical.Project:
 			edge.Steps = append(edge.Steps, projection(all))
 		case logical.Filter:
-			for _, e := range all {
-				edge.Steps = append(edge.Steps, &planv1.Step{Kind: &planv1.Step_Filter{Filter: e}})
-			}
+			edge.Steps = append(edge.Steps, logical.Map(all, filterStep)...)
 		case logical.Scan, logical.Values, logical.Repeat, logical.Join, logical.AsOf, logical.Window, logical.Union, logical.Lateral,
 			logical.Shared, logical.Named, logical.Hop, logical.Sessions, logical.Clock, logical.ClockRow, logical.Delegate:
 			panic(misplaced(n))

@@ -43,12 +43,7 @@ func (p pulled) padded() pulled {
 	}
 	mark := marked(p)
 	p.node = mark.node
-	p.values = logical.Map(p.values, func(e *planv1.Expr) *planv1.Expr {
-		if isColumn(e) {
-			return e
-		}
-		return logical.When(mark.values[0], e)
-	})
+	p.values = paddedBy(mark.values[0], p.values)
 	return p
 }
 

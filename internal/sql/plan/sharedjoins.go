@@ -3,6 +3,7 @@ package plan
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 )
 
@@ -44,12 +45,7 @@ func (r *rewriter) findCommonJoins() {
 }
 
 func (r *rewriter) commonJoinLike(n *logical.Node) *commonJoin {
-	for _, j := range r.commonJoins {
-		if sameRows(j.node, n) {
-			return j
-		}
-	}
-	return nil
+	return lists.Find(r.commonJoins, func(j *commonJoin) bool { return sameRows(j.node, n) })
 }
 
 func (r *rewriter) markCommonJoins(n *logical.Node) *logical.Node {
