@@ -43,6 +43,13 @@ func Row(ctx context.Context, pg *pgconn.PgConn, to any, sql string, args ...str
 	return true, json.Unmarshal(r.Rows[0][0], to)
 }
 
+// Value returns the only column of a query's row, or the zero value for a null. `get` is like [Row].
+func Value[T any](ctx context.Context, get func(context.Context, any, string, ...string) error, sql string, args ...string) (T, error) {
+	var row struct{ Value T }
+	err := get(ctx, &row, "SELECT * FROM ("+sql+") q (value)", args...)
+	return row.Value, err
+}
+
 // Ask runs one statement without preparing it, and returns the first value of its result. That is "" for a null, and without a row.
 func Ask(ctx context.Context, pg *pgconn.PgConn, sql string, args ...string) (string, error) {
 	r := pg.ExecParams(ctx, sql, Parameters(args...), nil, nil, nil).Read()

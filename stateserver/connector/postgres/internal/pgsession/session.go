@@ -57,6 +57,22 @@ func (s *Session) Alter(ctx context.Context, sql string) error {
 	return s.Exec(ctx, fmt.Sprintf("SET LOCAL lock_timeout = %s; %s; SET LOCAL lock_timeout = %s", cmp.Or(s.LockTimeout, "'2s'"), sql, cmp.Or(s.LockTimeout, "DEFAULT")))
 }
 
+// Attempt calls `work` under a savepoint. If that fails with an error that `tolerates` accepts, it undoes the work, and returns the
+// error as `failure`.
+func (s *Session) Attempt(ctx context.Context, tolerates func(error) bool, work func() error) (failure, err error) {
+	if err := s.Exec(ctx, "SAVEPOINT attempt"); err != nil {
+		return nil, err
+	}
+	switch err := work(); {
+	case err == nil:
+		return nil, s.Exec(ctx, "RELEASE attempt")
+	case tolerates(err):
+		return err, s.Exec(ctx, "ROLLBACK TO attempt; RELEASE attempt")
+	default:
+		return nil, err
+	}
+}
+
 // Holds reports whether a condition is true.
 func (s *Session) Holds(ctx context.Context, condition string, args ...string) (bool, error) {
 	r := s.Query(ctx, "SELECT 1 WHERE "+condition, args...)
