@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -138,19 +137,8 @@ func (w *batch) writeInOrder(ctx context.Context) (err error) {
 		return err
 	}
 	w.setsKey = false // as with ON CONFLICT, a key keeps its first spelling
-	return w.writeHalving(ctx, w.writes)
-}
-
-func (w *batch) writeHalving(ctx context.Context, changes []change) error {
-	failure, err := w.underSavepoint(ctx, func() error { return w.execute(ctx, changes) })
-	half := len(changes) / 2
-	if failure == nil || err != nil || half == 0 {
-		return cmp.Or(err, failure)
-	}
-	if err := w.writeHalving(ctx, changes[:half]); err != nil {
-		return err
-	}
-	return w.writeHalving(ctx, changes[half:])
+	write := func(some []change) error { return w.execute(ctx, some) }
+	return bisect(ctx, &w.writer, w.writes, write, func(_ change, failure error) error { return failure })
 }
 
 // release forgets all rows. Only a batch that has had much of a chunk keeps its buffers, because those of many results would add up.
@@ -203,11 +191,7 @@ func (w *batch) deleteChecked(ctx context.Context, g *group) error {
 		return publish.Problemf("row security keeps the job from deleting a row of %s; change the policies, or have an administrator run: ALTER ROLE %s BYPASSRLS;",
 			w.name, pgquery.Quote(w.to.DB.User))
 	}
-	r := w.run(ctx, g, fmt.Sprintf("SELECT 1 FROM %s stored JOIN given ON %s LIMIT 1", w.name, w.sameKey(g)))
-	if len(r.Rows) > 0 {
-		return w.Interference()
-	}
-	return r.Err
+	return w.expectNoRow(ctx, g, fmt.Sprintf("SELECT 1 FROM %s stored JOIN given ON %s LIMIT 1", w.name, w.sameKey(g)), w.Interference)
 }
 
 func (w *batch) insertChecked(ctx context.Context, g *group) error {
@@ -227,9 +211,6 @@ func (w *batch) insertChecked(ctx context.Context, g *group) error {
 
 func (w *batch) checkWritten(ctx context.Context, g *group) error {
 	same := w.list(g.columns, `stored.%s::text IS NOT DISTINCT FROM given.%[1]s::text COLLATE "C"`, " AND ")
-	r := w.run(ctx, g, fmt.Sprintf("SELECT 1 FROM given WHERE NOT EXISTS (SELECT FROM %s stored WHERE %s AND %s) LIMIT 1", w.name, w.sameKey(g), same))
-	if len(r.Rows) > 0 {
-		return w.Interference()
-	}
-	return r.Err
+	query := fmt.Sprintf("SELECT 1 FROM given WHERE NOT EXISTS (SELECT FROM %s stored WHERE %s AND %s) LIMIT 1", w.name, w.sameKey(g), same)
+	return w.expectNoRow(ctx, g, query, w.Interference)
 }

@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -41,10 +42,7 @@ func (w *batch) insertFast(ctx context.Context, g *group) error {
 
 // encodeBinary fills w.buffer, and reports whether all values have a binary form.
 func (w *batch) encodeBinary(rows [][]cell) (ok bool) {
-	var forms []int
-	for _, c := range w.Columns {
-		forms = append(forms, binaryForms[c.Type.Kind])
-	}
+	forms := lists.Map(w.Columns, func(c *planv1.Column) int { return binaryForms[c.Type.Kind] })
 	if slices.Contains(forms, 0) {
 		return false
 	}

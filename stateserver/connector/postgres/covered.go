@@ -61,15 +61,8 @@ func (r *rowReader) readCovered(ctx context.Context, entries []entry, known *can
 
 // readValid is like readGroup, but leaves out the keys that the server cannot parse. Their rows are rejected later.
 func (r *rowReader) readValid(ctx context.Context, g *group, known *candidates) error {
-	failure, err := r.underSavepoint(ctx, func() error { return r.readGroup(ctx, g, known) })
-	half := len(g.rows) / 2
-	if failure == nil || err != nil || half == 0 {
-		return err
-	}
-	if err := r.readValid(ctx, &group{g.columns, g.rows[:half]}, known); err != nil {
-		return err
-	}
-	return r.readValid(ctx, &group{g.columns, g.rows[half:]}, known)
+	read := func(some [][]cell) error { return r.readGroup(ctx, &group{g.columns, some}, known) }
+	return bisect(ctx, r.writer, g.rows, read, func([]cell, error) error { return nil })
 }
 
 // readGroup reads the columns that a group would change, from the stored rows with the group's keys.

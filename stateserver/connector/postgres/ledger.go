@@ -80,23 +80,13 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, reader *rowRe
 
 // `create` makes sure that the ledger table exists. A sink that may not create the table continues without applying withdrawals.
 func (l *ledger) create(ctx context.Context) (exists bool, err error) {
-	db := l.to.DB
-	if err := db.Exec(ctx, "SAVEPOINT ledger"); err != nil {
-		return false, err
-	}
-	err = pgsession.Provisional.Ensure(ctx, db)
-	if err == nil {
-		return true, db.Exec(ctx, "RELEASE ledger")
-	}
-	problem, refused := errors.AsType[*publish.Problem](err)
-	if !refused {
-		return false, err
-	}
-	if !l.to.lacksLedger {
+	isRefusal := func(err error) bool { return errors.As(err, new(*publish.Problem)) }
+	refusal, err := l.to.DB.Attempt(ctx, isRefusal, func() error { return pgsession.Provisional.Ensure(ctx, l.to.DB) })
+	if refusal != nil && !l.to.lacksLedger {
 		l.to.lacksLedger = true
-		l.to.Log.Warn("rows of retracted results stay in the table, because " + problem.Error())
+		l.to.Log.Warn("rows of retracted results stay in the table, because " + refusal.Error())
 	}
-	return false, db.Exec(ctx, "ROLLBACK TO ledger; RELEASE ledger")
+	return refusal == nil && err == nil, err
 }
 
 // `entry` is an output row together with the information that the ledger needs about the row.

@@ -42,7 +42,7 @@ func findOrdering(ctx context.Context, db *pgsession.Session, c config, t *table
 	if t.view { // the view's underlying tables are unknown
 		return oneByOne, nil
 	}
-	r := db.Query(ctx, effectsQuery, t.oid, pgquery.JSON(t.keyNames()))
+	r := db.Query(ctx, effectsQuery, t.oid, pgquery.JSONArray(t.keyNames()))
 	if r.Err != nil {
 		return anyOrder, r.Err
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
@@ -36,11 +37,7 @@ func (w *writer) execute(ctx context.Context, changes []change) error {
 
 func (w *writer) executeCombined(ctx context.Context, changes []change) error {
 	if len(w.key) == 0 {
-		all := make([][]cell, len(changes))
-		for i := range changes {
-			all[i] = changes[i].cells
-		}
-		return w.eachGroup(ctx, all, w.insert)
+		return w.eachGroup(ctx, lists.Map(changes, func(c change) []cell { return c.cells }), w.insert)
 	}
 	f := w.newFolding()
 	for _, c := range changes {
@@ -107,15 +104,12 @@ func (w *writer) insertInto(g *group) string {
 // sameKey returns the SQL condition that matches a group's rows with stored rows by key. It avoids IS NOT DISTINCT FROM, which
 // cannot use the index.
 func (w *writer) sameKey(g *group) string {
-	conditions := make([]string, len(w.key))
-	for n, i := range w.key {
-		name := pgquery.Quote(w.columns[i].name)
-		conditions[n] = fmt.Sprintf("stored.%s %s given.%[1]s", name, w.columns[i].equal)
+	return lists.Join(w.key, " AND ", func(i int) string {
 		if g.rows[0][i] == null {
-			conditions[n] = fmt.Sprintf("stored.%s IS NULL", name)
+			return fmt.Sprintf("stored.%s IS NULL", pgquery.Quote(w.columns[i].name))
 		}
-	}
-	return strings.Join(conditions, " AND ")
+		return fmt.Sprintf("stored.%s %s given.%[1]s", pgquery.Quote(w.columns[i].name), w.columns[i].equal)
+	})
 }
 
 func (w *writer) delete(ctx context.Context, g *group) error {
@@ -166,11 +160,8 @@ func (w *writer) checkIdentities(ctx context.Context, g *group, columns []int) e
 		return nil
 	}
 	differs := w.list(fixed, "stored.%s IS DISTINCT FROM given.%[1]s", " OR ")
-	r := w.run(ctx, g, fmt.Sprintf("SELECT 1 FROM %s stored JOIN given ON %s WHERE %s LIMIT 1", w.name, w.sameKey(g), differs))
-	if len(r.Rows) > 0 {
-		return errOtherIdentity
-	}
-	return r.Err
+	query := fmt.Sprintf("SELECT 1 FROM %s stored JOIN given ON %s WHERE %s LIMIT 1", w.name, w.sameKey(g), differs)
+	return w.expectNoRow(ctx, g, query, func() error { return errOtherIdentity })
 }
 
 // checkDistinct returns errSameKey if the database considers any two of the keys equal, as with citext.
@@ -178,9 +169,15 @@ func (w *writer) checkDistinct(ctx context.Context, keys [][]cell) error {
 	if len(keys) <= 1 || !slices.ContainsFunc(w.key, func(i int) bool { return !w.columns[i].canonical() }) {
 		return nil
 	}
-	r := w.run(ctx, &group{w.key, keys}, "SELECT 1 FROM given GROUP BY "+w.list(w.key, "%s", ", ")+" HAVING count(*) > 1 LIMIT 1")
+	query := "SELECT 1 FROM given GROUP BY " + w.list(w.key, "%s", ", ") + " HAVING count(*) > 1 LIMIT 1"
+	return w.expectNoRow(ctx, &group{w.key, keys}, query, func() error { return errSameKey })
+}
+
+// expectNoRow runs a query on a group. If that has a row, it returns the result of `otherwise`.
+func (w *writer) expectNoRow(ctx context.Context, g *group, query string, otherwise func() error) error {
+	r := w.run(ctx, g, query)
 	if len(r.Rows) > 0 {
-		return errSameKey
+		return otherwise()
 	}
 	return r.Err
 }
@@ -213,11 +210,7 @@ func (w *writer) given(g *group, statement string) (sql string, params [][]byte)
 
 // textArray returns one column of the given rows in the binary format of text[].
 func (w *writer) textArray(all [][]cell, column int) []byte {
-	const dimensions, hasNulls, lowerBound = 1, 1, 1
-	b := make([]byte, 0, 20+16*len(all))
-	for _, n := range []uint32{dimensions, hasNulls, pgtype.TextOID, uint32(len(all)), lowerBound} {
-		b = binary.BigEndian.AppendUint32(b, n)
-	}
+	b := pgquery.BeginArray(make([]byte, 0, 20+16*len(all)), pgtype.TextOID, len(all))
 	for _, row := range all {
 		if c := row[column]; c == null {
 			b = binary.BigEndian.AppendUint32(b, math.MaxUint32)

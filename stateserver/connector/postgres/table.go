@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
@@ -169,20 +170,13 @@ func (t *table) findKey(ctx context.Context, db *pgsession.Session, c config) er
 		"run: CREATE UNIQUE INDEX ON %s (%s);", t.name, t.list(t.key, "%s", ", "))
 }
 
-func (t *table) names() (names []string) {
-	for _, c := range t.columns {
-		names = append(names, c.name)
-	}
-	return names
+func (t *table) names() []string {
+	return lists.Map(t.columns, func(c column) string { return c.name })
 }
 
 // `list` applies `format` to the quoted name of each given column, and joins the results with `separator`.
 func (t *table) list(columns []int, format, separator string) string {
-	parts := make([]string, len(columns))
-	for i, c := range columns {
-		parts[i] = fmt.Sprintf(format, pgquery.Quote(t.columns[c].name))
-	}
-	return strings.Join(parts, separator)
+	return lists.Join(columns, separator, func(i int) string { return fmt.Sprintf(format, pgquery.Quote(t.columns[i].name)) })
 }
 
 // `unquoted` returns a name as the server would read the name without quotes. The server changes the case of ASCII letters only.
@@ -223,9 +217,5 @@ func (t *table) field(row []byte, column int) rows.Value {
 }
 
 func (t *table) keyNames() []string {
-	names := make([]string, len(t.key))
-	for n, i := range t.key {
-		names[n] = t.columns[i].name
-	}
-	return names
+	return lists.Map(t.key, func(i int) string { return t.columns[i].name })
 }

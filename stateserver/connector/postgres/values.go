@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 )
@@ -187,10 +188,7 @@ func hstoreEncoder(conv *rows.Converter, text encoder) encoder {
 func (t *table) encoder(conv *rows.Converter, d dialect, text encoder) encoder {
 	binder := conv.NewBinder(t.names())
 	binder.Alias = t.find
-	var attributes []encoder
-	for _, c := range t.columns {
-		attributes = append(attributes, quotedEncoder(c.encoder(conv, d)))
-	}
+	attributes := lists.Map(t.columns, func(c column) encoder { return quotedEncoder(c.encoder(conv, d)) })
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		if v[0] != '{' {
 			return text(dst, v)

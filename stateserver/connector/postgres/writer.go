@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -178,7 +177,7 @@ func (w *writer) writeChunks(ctx context.Context, records func(context.Context, 
 	chunk := make([]change, 0, min(int(w.out.Records()), limit/overhead/2))
 	w.reserve(limit / 4)
 	w.drain = func() error {
-		err := w.applyChunk(ctx, chunk)
+		err := w.apply(ctx, chunk)
 		chunk, size = chunk[:0], 0
 		w.reset()
 		return err
@@ -202,46 +201,43 @@ func (w *writer) writeChunks(ctx context.Context, records func(context.Context, 
 	if err != nil {
 		return err
 	}
-	return w.applyChunk(ctx, chunk)
-}
-
-func (w *writer) applyChunk(ctx context.Context, chunk []change) error {
-	w.escapes = needsEscapes(w.text, &copyEscapes)
 	return w.apply(ctx, chunk)
 }
 
 // underSavepoint calls the function `write`. If that fails because of the rows' data, it undoes the writes and returns the failure.
 func (w *writer) underSavepoint(ctx context.Context, write func() error) (failure, err error) {
-	if err := cmp.Or(w.to.DB.Exec(ctx, "SAVEPOINT chunk"), publish.At(ctx, crashpoint.Producing)); err != nil {
-		return nil, err
-	}
-	switch err := write(); {
-	case err == nil:
-		return nil, w.to.DB.Exec(ctx, "RELEASE chunk")
-	case CausedByData(err) || errors.As(err, new(*rows.Rejection)):
-		return err, w.to.DB.Exec(ctx, "ROLLBACK TO chunk; RELEASE chunk")
-	default:
-		return nil, err
-	}
-}
-
-// `apply` writes changes under a savepoint. If the write fails because of the data, `apply` retries with each half of the changes
-// in turn. It rejects only a change that fails on its own.
-func (w *writer) apply(ctx context.Context, changes []change) error {
-	if len(changes) == 0 {
-		return nil
-	}
-	failure, err := w.underSavepoint(ctx, func() error { return w.execute(ctx, changes) })
-	if failure == nil || err != nil {
-		return err
-	}
-	if half := len(changes) / 2; half > 0 {
-		if err := w.apply(ctx, changes[:half]); err != nil {
+	isOfData := func(err error) bool { return CausedByData(err) || errors.As(err, new(*rows.Rejection)) }
+	return w.to.DB.Attempt(ctx, isOfData, func() error {
+		if err := publish.At(ctx, crashpoint.Producing); err != nil {
 			return err
 		}
-		return w.apply(ctx, changes[half:])
+		return write()
+	})
+}
+
+// `apply` writes changes, and rejects only those that fail on their own.
+func (w *writer) apply(ctx context.Context, changes []change) error {
+	w.escapes = needsEscapes(w.text, &copyEscapes)
+	write := func(some []change) error { return w.execute(ctx, some) }
+	return bisect(ctx, w, changes, write, func(c change, failure error) error { return w.failedAlone(ctx, c, failure) })
+}
+
+// bisect calls `use` with some rows under a savepoint. If that fails because of the data, it retries with each half of the rows in turn.
+// `failedAlone` gets each row that fails on its own.
+func bisect[T any](ctx context.Context, w *writer, all []T, use func([]T) error, failedAlone func(T, error) error) error {
+	if len(all) == 0 {
+		return nil
 	}
-	return w.failedAlone(ctx, changes[0], failure)
+	switch failure, err := w.underSavepoint(ctx, func() error { return use(all) }); {
+	case failure == nil || err != nil:
+		return err
+	case len(all) == 1:
+		return failedAlone(all[0], failure)
+	}
+	if err := bisect(ctx, w, all[:len(all)/2], use, failedAlone); err != nil {
+		return err
+	}
+	return bisect(ctx, w, all[len(all)/2:], use, failedAlone)
 }
 
 // failedAlone handles a change that has failed when written on its own. It rejects the change, unless something other than the

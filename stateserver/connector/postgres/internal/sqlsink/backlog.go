@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 )
 
@@ -70,10 +71,10 @@ func (c *buildCommit) storeBacklogs(ctx context.Context) error {
 		defer delete(waiting, b)
 		return c.appendBacklog(ctx, b, waiting[b])
 	})
-	for i := 0; err == nil && i < len(locked); i++ {
-		err = c.appendBacklog(ctx, locked[i], waiting[locked[i]])
+	if err != nil {
+		return err
 	}
-	return err
+	return lists.Each(locked, func(b *build) error { return c.appendBacklog(ctx, b, waiting[b]) })
 }
 
 func (c *buildCommit) appendBacklog(ctx context.Context, b *build, records []byte) error {

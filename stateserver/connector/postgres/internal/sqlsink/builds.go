@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -150,10 +151,8 @@ func (b *build) isWritable() bool {
 
 // writeTogether writes all views, or none.
 func (c *buildCommit) writeTogether(ctx context.Context) error {
-	for _, b := range c.builds {
-		if b.hasDiverged {
-			return b.result.divergence()
-		}
+	if b := lists.Find(c.builds, func(b *build) bool { return b.hasDiverged }); b != nil {
+		return b.result.divergence()
 	}
 	return c.to.mode.writeTables(c, ctx)
 }
@@ -234,15 +233,12 @@ func (c *buildCommit) findLocked(ctx context.Context, builds []*build, tables []
 }
 
 func (c *buildCommit) buildsWhere(keep func(*build) bool) []*build {
-	return slices.DeleteFunc(slices.Clone(c.builds), func(b *build) bool { return !keep(b) })
+	return lists.Filter(c.builds, keep)
 }
 
 // recordsOf returns the backlogs and the output of some builds, with their places in that list as indexes.
 func (c *buildCommit) recordsOf(builds []*build) recordSource {
-	places := make([]int, len(c.builds))
-	for i, b := range c.builds {
-		places[i] = slices.Index(builds, b)
-	}
+	places := lists.Map(c.builds, func(b *build) int { return slices.Index(builds, b) })
 	return func(ctx context.Context, use func(*tuple.Record) error) error {
 		pass := func(place int, r *tuple.Record) error {
 			if r.Op == tuple.Open {

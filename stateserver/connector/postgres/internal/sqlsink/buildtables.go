@@ -6,18 +6,15 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
-	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // writeOwnTables writes the tables of a script, as a job would that has only the writable ones.
 func (c *buildCommit) writeOwnTables(ctx context.Context) error {
 	builds := c.buildsWhere((*build).isWritable)
-	var names []string
-	for _, b := range builds {
-		names = append(names, b.result.name)
-	}
+	names := lists.Map(builds, func(b *build) string { return b.result.name })
 	if err := c.findLocked(ctx, builds, names); err != nil {
 		return err
 	}
@@ -25,10 +22,7 @@ func (c *buildCommit) writeOwnTables(ctx context.Context) error {
 		return nil
 	}
 	to := *c.to
-	to.results = nil
-	for _, b := range builds {
-		to.results = append(to.results, b.result)
-	}
+	to.results = lists.Map(builds, func(b *build) *result { return b.result })
 	written, err := writeTables(ctx, sqlCommit{
 		to: &to, out: c.out, records: c.recordsOf(builds), follow: func(*sqlCommit, []tuple.Field) error { return nil },
 		storeTokens: func(c *sqlCommit, ctx context.Context) error { return c.claimFor(ctx, builds) },
@@ -89,10 +83,7 @@ func (c *buildCommit) writeDeclaredTables(ctx context.Context) error {
 }
 
 func (c *buildCommit) openDeclaredTables(ctx context.Context, builds []*build) ([]*pgdeclare.Table, error) {
-	var declared []*planv1.Declaration
-	for _, b := range builds {
-		declared = append(declared, b.Declaration)
-	}
+	declared := lists.Map(builds, (*build).GetDeclaration)
 	if err := c.to.DB.Exec(ctx, fmt.Sprintf("SET LOCAL statement_timeout = %d", c.to.DB.Timeout.Milliseconds())); err != nil {
 		return nil, err
 	}

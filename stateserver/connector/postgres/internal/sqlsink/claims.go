@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
@@ -61,12 +62,7 @@ var claimSteps = []string{
 }
 
 func (r *Registry) claim(ctx context.Context) error {
-	for _, step := range claimSteps {
-		if err := r.change(ctx, step); err != nil {
-			return err
-		}
-	}
-	return nil
+	return lists.Each(claimSteps, func(step string) error { return r.change(ctx, step) })
 }
 
 // Commit ends a claim or a drop. It then drops the slots and publications of the earlier owners, and returns their names.
@@ -136,12 +132,11 @@ type Stray struct {
 
 // Strays finds slots and publications by their names, because older releases, jobs that only read, and dumps without rows leave no record.
 func (r *Registry) Strays(ctx context.Context) ([]Stray, error) {
-	var found struct{ Strays []Stray }
-	err := r.get(ctx, &found, `SELECT json_agg(json_build_object('name', name, 'hasslot', active IS NOT NULL, 'active', active) ORDER BY name) AS strays
+	strays, err := pgquery.Value[[]Stray](ctx, r.get, `SELECT json_agg(json_build_object('name', name, 'hasslot', active IS NOT NULL, 'active', active) ORDER BY name)
 		FROM me, (SELECT slot_name AS name, active FROM pg_replication_slots WHERE database = current_database()) s
 		FULL JOIN (SELECT pubname AS name FROM pg_publication) p USING (name)
 		WHERE left(name, -12) = left(me.slots[1], -12) AND name ~ '_[0-9a-f]{12}$' AND name <> ALL (me.slots)`)
-	return found.Strays, r.database.Explain(err)
+	return strays, r.database.Explain(err)
 }
 
 // Release records that the job has stopped writing a table for good, which makes it an ordinary table.

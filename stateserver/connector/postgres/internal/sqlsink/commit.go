@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
@@ -93,7 +94,12 @@ func writeFirstPlan(ctx context.Context, to *target, out *publish.Output) error 
 
 // writeTables writes the records as they come. If that order fails where another one may succeed, it tries again with the deletes first.
 func writeTables(ctx context.Context, c sqlCommit) (_ *sqlCommit, err error) {
-	if c.seals, c.views, err = c.to.checkTables(ctx); err == nil {
+	if slices.ContainsFunc(c.to.results, func(r *result) bool { return r.owned }) {
+		if c.views, err = c.to.lockViews(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if c.seals, err = c.to.checkSeals(ctx); err == nil {
 		err = c.to.DB.Exec(ctx, "SAVEPOINT results")
 	}
 	if err != nil {
@@ -109,16 +115,6 @@ func writeTables(ctx context.Context, c sqlCommit) (_ *sqlCommit, err error) {
 	}
 	c.deletesFirst = true
 	return &c, c.write(ctx)
-}
-
-func (t *target) checkTables(ctx context.Context) (seals *sealing, created map[string]viewRow, err error) {
-	if slices.ContainsFunc(t.results, func(r *result) bool { return r.owned }) {
-		if created, err = t.lockViews(ctx); err != nil {
-			return nil, nil, err
-		}
-	}
-	seals, err = t.checkSeals(ctx)
-	return seals, created, err
 }
 
 func (c *sqlCommit) write(ctx context.Context) error {
@@ -353,7 +349,7 @@ func (c *sqlCommit) replace(ctx context.Context) error {
 // flush writes all rows that wait. It deletes in the reverse order of the results, so a table may have a foreign key to an earlier one.
 func (c *sqlCommit) flush(ctx context.Context) error {
 	c.waiting = 0
-	used := slices.DeleteFunc(slices.Clone(c.writers), func(w *resultWriter) bool { return w == nil })
+	used := lists.Filter(c.writers, func(w *resultWriter) bool { return w != nil })
 	for _, w := range slices.Backward(used) {
 		c.to.writing = w.result
 		if err := w.flushDeletes(ctx); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 )
 
@@ -70,17 +71,16 @@ func (r *Registry) forgetOwner(ctx context.Context, job, name string) error {
 	if len(rivals) > 0 {
 		return &RivalError{job, name}
 	}
-	for _, sql := range []string{
+	statements := []string{
 		"DELETE FROM holdfast_targets WHERE (job, name) = ($2, $3)",
 		"DELETE FROM holdfast_owners o USING me" + ofView + `(o.cluster = me.cluster OR o.state = 'released' OR EXISTS (SELECT FROM holdfast_owners other
 			WHERE (other.cluster, other.job) = (o.cluster, o.job) AND other.name <> o.name AND other.state NOT IN ('displaced', 'released')))`,
 		"UPDATE holdfast_owners o SET state = 'displaced', error = NULL, since = now()" + ofView + inCharge,
-	} {
-		if err == nil {
-			err = r.change(ctx, sql, job, name)
-		}
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return lists.Each(statements, func(sql string) error { return r.change(ctx, sql, job, name) })
 }
 
 // forgetJob deletes the rows of a job that has no view left. A marker that a commit has locked stays.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/jackc/pglogrepl"
+
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
@@ -77,8 +79,8 @@ func (p *positions) write(ctx context.Context, to *target) error {
 // write records that a source has been read up to a position, which may be empty.
 func (p *positionTable) write(ctx context.Context, to *target, source, read string) (err error) {
 	var newest sample
-	var high, low uint64
-	if n, _ := fmt.Sscanf(read, "%X/%X", &high, &low); n == 2 && p.hasRegistry {
+	at, invalid := pglogrepl.ParseLSN(read)
+	if invalid == nil && p.hasRegistry {
 		newest, err = to.sample(ctx, source)
 	}
 	if err == nil && newest.Upstream != nil && !p.isWide && p.mayAlter {
@@ -88,10 +90,10 @@ func (p *positionTable) write(ctx context.Context, to *target, source, read stri
 		return err
 	}
 	position, update := read, "excluded.lsn"
-	if limit, known := to.samples.limit(source, newest, high<<32|low); !known {
-		position, update = "0/0", fmt.Sprintf("least(coalesce(p.lsn, '0/0'), '%s')", formatPosition(min(limit, high<<32|low)))
-	} else if limit < high<<32|low {
-		position = formatPosition(limit)
+	if limit, known := to.samples.limit(source, newest, uint64(at)); !known {
+		position, update = "0/0", fmt.Sprintf("least(coalesce(p.lsn, '0/0'), '%s')", min(pglogrepl.LSN(limit), at))
+	} else if limit < uint64(at) {
+		position = pglogrepl.LSN(limit).String()
 	}
 	columns, values, args := "", "", []string{to.JobName, source, position}
 	if p.isWide {
@@ -103,8 +105,6 @@ func (p *positionTable) write(ctx context.Context, to *target, source, read stri
 		"VALUES ($1, $2, nullif($3, '')::pg_lsn, clock_timestamp()"+values+") "+
 		"ON CONFLICT (job, source) DO UPDATE SET committed_at = excluded.committed_at, lsn = "+update, args...).Err
 }
-
-func formatPosition(at uint64) string { return fmt.Sprintf("%X/%X", at>>32, uint32(at)) }
 
 // widen adds the missing columns. While anybody uses the table, it leaves that to a later commit.
 func (p *positionTable) widen(ctx context.Context, db *pgsession.Session) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
@@ -39,15 +40,12 @@ func awaitReaders(ctx context.Context, db *pgsession.Session, table string) erro
 	return err
 }
 
-func snapshots(ctx context.Context, db *pgsession.Session) (all [][2]string, _ error) {
+func snapshots(ctx context.Context, db *pgsession.Session) ([][2]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, db.Timeout)
 	defer cancel()
 	results, err := db.PG.Exec(ctx, snapshotsQuery).ReadAll()
 	if err != nil {
 		return nil, err
 	}
-	for _, row := range results[1].Rows {
-		all = append(all, [2]string{string(row[0]), string(row[1])})
-	}
-	return all, nil
+	return lists.Map(results[1].Rows, func(row [][]byte) [2]string { return [2]string{string(row[0]), string(row[1])} }), nil
 }

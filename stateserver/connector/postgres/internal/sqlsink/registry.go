@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
@@ -130,12 +131,9 @@ func (r *Registry) change(ctx context.Context, sql string, args ...string) error
 }
 
 // list is like `change`, and returns the first column.
-func (r *Registry) list(ctx context.Context, sql string, args ...string) (all []string, _ error) {
+func (r *Registry) list(ctx context.Context, sql string, args ...string) ([]string, error) {
 	found := r.db.Query(ctx, withOwner+sql, r.parameters(args)...)
-	for _, row := range found.Rows {
-		all = append(all, string(row[0]))
-	}
-	return all, found.Err
+	return lists.Map(found.Rows, func(row [][]byte) string { return string(row[0]) }), found.Err
 }
 
 // get is like `change`, and decodes the columns of a query's row, if it has one, into the fields of `to`.

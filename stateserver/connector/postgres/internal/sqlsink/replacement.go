@@ -5,8 +5,8 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
-	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 )
@@ -32,23 +32,20 @@ func stage(ctx context.Context, w *resultWriter) (*replacement, *resultWriter, e
 		kind = "UNLOGGED"
 	}
 	staged := &resultWriter{batch: w.batch.Staged(r.staging), to: w.to, result: w.result, renamed: w.renamed}
-	return r, staged, db.Exec(ctx, fmt.Sprintf("CREATE %s TABLE %s AS SELECT %s FROM %s WITH NO DATA", kind, r.staging, listOf(w.result.names(), "%s"), w.result.name))
+	return r, staged, db.Exec(ctx, fmt.Sprintf("CREATE %s TABLE %s AS SELECT %s FROM %s WITH NO DATA", kind, r.staging, pgquery.List(w.result.names(), "%s"), w.result.name))
 }
 
 // matches returns the condition that a stored and a given row are equal in those of some columns that the job writes.
 func (r *replacement) matches(columns []string) string {
-	var all []string
-	for _, name := range columns {
-		if equal := r.Equal[pgsession.Truncated(name)]; equal != "" {
-			all = append(all, fmt.Sprintf("stored.%s %s given.%[1]s", pgquery.Quote(name), equal))
-		}
-	}
-	return strings.Join(all, " AND ")
+	written := lists.Filter(columns, func(name string) bool { return r.Equal[pgsession.Truncated(name)] != "" })
+	return lists.Join(written, " AND ", func(name string) string {
+		return fmt.Sprintf("stored.%s %s given.%[1]s", pgquery.Quote(name), r.Equal[pgsession.Truncated(name)])
+	})
 }
 
 // identical compares bytes, so it tells 1.0 from 1.00, and takes types without an equality.
 func (r *replacement) identical() string {
-	return fmt.Sprintf("record_image_eq(ROW(%s), ROW(%s))", listOf(r.result.names(), "stored.%s"), listOf(r.result.names(), "given.%s"))
+	return fmt.Sprintf("record_image_eq(ROW(%s), ROW(%s))", pgquery.List(r.result.names(), "stored.%s"), pgquery.List(r.result.names(), "given.%s"))
 }
 
 func (r *replacement) staged(condition string) string {
@@ -61,7 +58,7 @@ func (r *replacement) deleteRows(ctx context.Context, changed bool) error {
 	if changed && r.mayDeleteEarly() {
 		stays += " AND " + r.identical()
 	}
-	if err := db.Exec(ctx, fmt.Sprintf("ANALYZE %s (%s)", r.staging, listOf(r.result.key, "%s"))); err != nil {
+	if err := db.Exec(ctx, fmt.Sprintf("ANALYZE %s (%s)", r.staging, pgquery.List(r.result.key, "%s"))); err != nil {
 		return err
 	}
 	gone := fmt.Sprintf("FROM %s stored WHERE NOT %s", r.result.name, r.staged(stays))
@@ -77,8 +74,8 @@ func (r *replacement) deleteRows(ctx context.Context, changed bool) error {
 // writeRows follows deleteRows.
 func (r *replacement) writeRows(ctx context.Context) error {
 	db, sameKey := r.to.DB, r.matches(r.result.key)
-	update := fmt.Sprintf("UPDATE %s stored SET %s FROM %s given WHERE %s AND NOT %s", r.result.name, listOf(r.result.names(), "%s = given.%[1]s"), r.staging, sameKey, r.identical())
-	insert := fmt.Sprintf("INSERT INTO %s (%s) SELECT * FROM %s given WHERE NOT EXISTS (SELECT FROM %[1]s stored WHERE %[4]s)", r.result.name, listOf(r.result.names(), "%s"), r.staging, sameKey)
+	update := fmt.Sprintf("UPDATE %s stored SET %s FROM %s given WHERE %s AND NOT %s", r.result.name, pgquery.List(r.result.names(), "%s = given.%[1]s"), r.staging, sameKey, r.identical())
+	insert := fmt.Sprintf("INSERT INTO %s (%s) SELECT * FROM %s given WHERE NOT EXISTS (SELECT FROM %[1]s stored WHERE %[4]s)", r.result.name, pgquery.List(r.result.names(), "%s"), r.staging, sameKey)
 	if err := db.Exec(ctx, update+"; "+insert); err != nil {
 		return r.to.database.Blame(r.result.name, err)
 	}

@@ -109,11 +109,9 @@ func (r *Registry) LockHolders(ctx context.Context, tables []string) (map[string
 	if len(tables) == 0 {
 		return nil, nil
 	}
-	var found struct{ Holders map[string]string }
-	err := r.get(ctx, &found, `SELECT json_object_agg(name, pids) AS holders FROM (
+	return pgquery.Value[map[string]string](ctx, r.get, `SELECT json_object_agg(name, pids) FROM (
 		SELECT name, string_agg(DISTINCT pid::text, ', ') AS pids
 		FROM json_array_elements_text($2) name JOIN pg_locks ON relation = to_regclass(name) LEFT JOIN pg_stat_activity USING (pid)
 		WHERE mode NOT IN ('AccessShareLock', 'ShareUpdateExclusiveLock') AND datid = database AND datname = current_database()
 			AND application_name NOT LIKE 'holdfast%' GROUP BY name) locked`, pgquery.JSON(tables))
-	return found.Holders, err
 }

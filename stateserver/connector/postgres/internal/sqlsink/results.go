@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -41,11 +42,7 @@ func resultsOf(results []*planv1.Result, reserved []pgsession.Table) (all []*res
 		r.former = planned.Former
 		r.onConflict = conflictClause(planned)
 		r.numbered = planned.Surrogate && !planned.Unique
-		for _, i := range planned.Key {
-			if !planned.Surrogate {
-				r.key = append(r.key, r.columns[i].Name)
-			}
-		}
+		r.key = lists.Map(planned.Key, func(i uint32) string { return r.columns[i].Name })
 		if planned.Surrogate {
 			r.surrogate = tuple.SurrogateKey
 			for slices.ContainsFunc(r.columns, func(c *planv1.Column) bool { return c.Name == r.surrogate }) { // the key of another view
@@ -70,14 +67,10 @@ func conflictClause(r *planv1.Result) string {
 	if r.DoNothing == nil {
 		return ""
 	}
-	var names []string
-	for _, i := range r.DoNothing.Columns {
-		names = append(names, pgquery.Quote(r.Columns[i].Name))
-	}
-	if len(names) == 0 {
+	if len(r.DoNothing.Columns) == 0 {
 		return " ON CONFLICT DO NOTHING"
 	}
-	return " ON CONFLICT (" + strings.Join(names, ", ") + ") DO NOTHING"
+	return " ON CONFLICT (" + lists.Join(r.DoNothing.Columns, ", ", func(i uint32) string { return pgquery.Quote(r.Columns[i].Name) }) + ") DO NOTHING"
 }
 
 var plannedName = regexp.MustCompile(`^"([^"]|"")+"\."([^"]|"")+"$`)
@@ -117,12 +110,7 @@ func (t *target) probe(ctx context.Context) error {
 			own = append(own, pgsession.Labels)
 		}
 	}
-	for _, table := range slices.Compact(own) {
-		if err := table.Probe(ctx, t.DB); err != nil {
-			return err
-		}
-	}
-	return nil
+	return lists.Each(slices.Compact(own), func(table pgsession.Table) error { return table.Probe(ctx, t.DB) })
 }
 
 func (r *result) probeTable(ctx context.Context, db *pgsession.Session) error {

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -74,10 +75,7 @@ ORDER BY place`
 
 // inspect returns an inspection for each result. That of a missing table has no OID.
 func (t *target) inspect(ctx context.Context) ([]inspection, error) {
-	var tables []map[string]any
-	for _, r := range t.results {
-		tables = append(tables, map[string]any{"name": r.name, "owned": r.owned})
-	}
+	tables := lists.Map(t.results, func(r *result) map[string]any { return map[string]any{"name": r.name, "owned": r.owned} })
 	found := t.DB.Query(ctx, inspectionQuery, pgquery.JSON(tables))
 	all := make([]inspection, len(found.Rows))
 	for i, row := range found.Rows {
@@ -188,22 +186,20 @@ func (t *target) ifAllowed(ctx context.Context, what string, create func() error
 	if slices.Contains(t.refused, what) {
 		return false, nil
 	}
-	if err := t.DB.Exec(ctx, "SAVEPOINT optional"); err != nil {
-		return false, err
-	}
-	err := create()
-	problem, isProblem := errors.AsType[*publish.Problem](err)
-	switch {
-	case err == nil:
-		return true, t.DB.Exec(ctx, "RELEASE optional")
-	case pgquery.HasCode(err, "23505", "42723"): // another sink has just created it
+	refusal, err := t.DB.Attempt(ctx, isRefusal, create)
+	if pgquery.HasCode(err, "23505", "42723") { // another sink has just created it
 		return false, publish.ErrRetry
-	case !pgquery.HasCode(err, pgquery.NoPrivilege, pgquery.LockNotAvailable) && (!isProblem || problem.Transient):
-		return false, err
 	}
-	t.refused = append(t.refused, what)
-	t.Log.Warn("other sessions' writes to the results may go unnoticed, because the job lacks "+what, "err", err)
-	return false, t.DB.Exec(ctx, "ROLLBACK TO optional; RELEASE optional")
+	if refusal != nil {
+		t.refused = append(t.refused, what)
+		t.Log.Warn("other sessions' writes to the results may go unnoticed, because the job lacks "+what, "err", refusal)
+	}
+	return refusal == nil && err == nil, err
+}
+
+func isRefusal(err error) bool {
+	problem, isProblem := errors.AsType[*publish.Problem](err)
+	return pgquery.HasCode(err, pgquery.NoPrivilege, pgquery.LockNotAvailable) || isProblem && !problem.Transient
 }
 
 // finish follows the commit's writes.

@@ -19,9 +19,7 @@ func (r *Registry) SetOwner(owner Owner) { r.owner = owner }
 
 // Schema returns the schema of the names that have none.
 func (r *Registry) Schema(ctx context.Context) (string, error) {
-	var found struct{ Schema string }
-	err := r.get(ctx, &found, "SELECT current_schema() AS schema")
-	return found.Schema, err
+	return pgquery.Value[string](ctx, r.get, "SELECT current_schema()")
 }
 
 // Pulse is what the leader asks a database several times a second.
@@ -44,10 +42,8 @@ func (r *Registry) Pulse(ctx context.Context) (Pulse, error) {
 
 // DeclarationMarks returns a text that changes whenever a function of the schema holdfast changes a view. It is far cheaper than a list.
 func (r *Registry) DeclarationMarks(ctx context.Context) (string, error) {
-	var found struct{ Marks string }
-	err := r.get(ctx, &found, `SELECT sum(hashtext(concat(oid, '/', xmin, (SELECT xmin FROM pg_rewrite WHERE ev_class = tgrelid LIMIT 1))))::text AS marks
+	return pgquery.Value[string](ctx, r.get, `SELECT sum(hashtext(concat(oid, '/', xmin, (SELECT xmin FROM pg_rewrite WHERE ev_class = tgrelid LIMIT 1))))::text
 		FROM pg_trigger WHERE strpos(tgname, 'holdfast') > 0`)
-	return found.Marks, err
 }
 
 // Progress returns the rows of a gate's builds by their ids.
@@ -61,12 +57,10 @@ func (r *Registry) Progress(ctx context.Context, series string) (map[string]Prog
 
 // Sizes returns the bytes of some tables by their quoted names. It leaves out those for whose lock it would have to wait.
 func (r *Registry) Sizes(ctx context.Context, tables []string) (map[string]uint64, error) {
-	var found struct{ Sizes map[string]uint64 }
-	err := r.get(ctx, &found, `SELECT json_object_agg(name, pg_total_relation_size(c.oid)) AS sizes
+	return pgquery.Value[map[string]uint64](ctx, r.get, `SELECT json_object_agg(name, pg_total_relation_size(c.oid))
 		FROM json_array_elements_text($2) name, parse_ident(name) parts, pg_class c JOIN pg_namespace n ON n.oid = relnamespace
 		WHERE nspname = parts[1]::name AND relname = parts[2]::name
-		AND c.oid NOT IN (SELECT relation FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation')`, pgquery.JSON(append([]string{}, tables...)))
-	return found.Sizes, err
+		AND c.oid NOT IN (SELECT relation FROM pg_locks WHERE mode = 'AccessExclusiveLock' AND locktype = 'relation')`, pgquery.JSONArray(tables))
 }
 
 // LendIdentity gives a table REPLICA IDENTITY FULL, until [Registry.ReturnIdentities] undoes that.
@@ -87,7 +81,7 @@ func (r *Registry) alterIdentity(ctx context.Context, table, identity, note stri
 func (r *Registry) ReturnIdentities(ctx context.Context, needed []string) error {
 	tables, err := r.list(ctx, `SELECT relation FROM holdfast_identities JOIN pg_class c ON c.oid = relation AND relreplident = 'f'
 		WHERE CASE WHEN NOT $2::jsonb ? `+presentName+` THEN NOT EXISTS (SELECT FROM pg_publication p WHERE `+pgquery.Covers("c.oid")+`) END`,
-		pgquery.JSON(append([]string{}, needed...)))
+		pgquery.JSONArray(needed))
 	for _, table := range tables {
 		err = cmp.Or(err, r.alterIdentity(ctx, table, "DEFAULT", "DELETE FROM holdfast_identities WHERE relation = to_regclass($1)"))
 	}

@@ -2,49 +2,43 @@ package sqlsink
 
 import (
 	"context"
-	"sync"
 
+	"github.com/holdfast-io/holdfast/internal/refcount"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
 )
 
 // sharedConnections has the connection of each served job's sinks in this process.
-var sharedConnections = struct {
-	sync.Mutex
-	byKey map[string]*sharedConnection
-}{byKey: map[string]*sharedConnection{}}
+var sharedConnections = refcount.New(func(idle sharedConnection) {
+	if db := <-idle; db != nil {
+		pgquery.HangUp(db.PG)
+	}
+})
 
-type sharedConnection struct {
-	// `idle` holds the connection, which may be nil, while no sink uses it.
-	idle  chan *pgsession.Session
-	users int
-}
+// A sharedConnection holds the connection, which may be nil, while no sink uses it.
+type sharedConnection chan *pgsession.Session
 
 // sharingTarget is the sink of a served job. Each change of a view is a generation with a sink of its own, and those overlap. They take
 // turns on one connection, which also keeps the server's caches warm.
 type sharingTarget struct {
 	*target
-	key    string
-	shared *sharedConnection
+	idle    sharedConnection
+	release func()
 }
 
 func share(t *target, login string) publish.Target {
-	key := login + t.JobName
-	sharedConnections.Lock()
-	defer sharedConnections.Unlock()
-	shared := sharedConnections.byKey[key]
-	if shared == nil {
-		shared = &sharedConnection{idle: make(chan *pgsession.Session, 1)}
-		shared.idle <- nil
-		sharedConnections.byKey[key] = shared
-	}
-	shared.users++
-	return &sharingTarget{t, key, shared}
+	idle, release, _ := sharedConnections.Get(login+t.JobName, func() (sharedConnection, error) { // this function never fails
+		idle := make(sharedConnection, 1)
+		idle <- nil
+		return idle, nil
+	})
+	return &sharingTarget{t, idle, release}
 }
 
 func (t *sharingTarget) borrow(ctx context.Context, use func() error) error {
 	select {
-	case t.DB = <-t.shared.idle:
+	case t.DB = <-t.idle:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -52,7 +46,7 @@ func (t *sharingTarget) borrow(ctx context.Context, use func() error) error {
 		if t.DB != nil && t.DB.PG.TxStatus() != 'I' { // after a panic
 			t.target.Close()
 		}
-		t.shared.idle <- t.DB
+		t.idle <- t.DB
 	}()
 	return use()
 }
@@ -77,13 +71,4 @@ func (t *sharingTarget) Commit(ctx context.Context, expected publish.Found, next
 }
 
 // Close implements [publish.Target].
-func (t *sharingTarget) Close() {
-	sharedConnections.Lock()
-	defer sharedConnections.Unlock()
-	t.shared.users--
-	if t.shared.users == 0 {
-		delete(sharedConnections.byKey, t.key)
-		t.DB = <-t.shared.idle
-		t.target.Close()
-	}
-}
+func (t *sharingTarget) Close() { t.release() }

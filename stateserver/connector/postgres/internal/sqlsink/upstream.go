@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
@@ -66,19 +66,14 @@ SELECT json_build_object('End', pg_current_wal_insert_lsn() - '0/0'::pg_lsn, 'Jo
 // sample returns the progress of the upstream jobs, which write the tables that `source` reads. `source` may also name a delayed
 // view, which records its own LSN in the WAL of the job's first PostgreSQL source.
 func (t *target) sample(ctx context.Context, source string) (s sample, _ error) {
-	i := slices.IndexFunc(t.Operators, func(o *holdfastv1.Operator) bool {
+	o := lists.Find(t.Operators, func(o *holdfastv1.Operator) bool {
 		return o.Uid == source || plannedName.MatchString(source) && o.GetSource().GetConnector() == "postgres"
 	})
-	if i < 0 {
+	if o == nil {
 		return s, nil
 	}
-	o, tables := t.Operators[i], []string{}
-	for _, name := range o.GetSource().GetTopics() {
-		if o.Uid == source && plannedName.MatchString(name) {
-			tables = append(tables, name)
-		}
-	}
-	err := t.DB.Decode(ctx, &s, sampleQuery, t.JobName, o.Uid, pgquery.JSON(tables), fmt.Sprint(t.database.IsAt(o.GetSource().GetProperties())))
+	tables := lists.Filter(o.GetSource().GetTopics(), func(name string) bool { return o.Uid == source && plannedName.MatchString(name) })
+	err := t.DB.Decode(ctx, &s, sampleQuery, t.JobName, o.Uid, pgquery.JSONArray(tables), fmt.Sprint(t.database.IsAt(o.GetSource().GetProperties())))
 	if err == nil && s.Served {
 		err = t.addServed(ctx, &s, tables)
 	}
@@ -131,7 +126,7 @@ func (v *servedViews) position(t *target, ids []string) uint64 {
 // addServed adds the served views among some tables to a sample.
 func (t *target) addServed(ctx context.Context, s *sample, tables []string) error {
 	served := servedViews{reached: map[string]uint64{}}
-	if err := t.DB.Decode(ctx, &served, servedQuery, pgquery.JSON(tables)); err != nil {
+	if err := t.DB.Decode(ctx, &served, servedQuery, pgquery.JSONArray(tables)); err != nil {
 		return err
 	}
 	s.End = served.End

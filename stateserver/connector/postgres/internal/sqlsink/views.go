@@ -6,8 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -88,33 +90,16 @@ func (c *sqlCommit) liftPolicies(ctx context.Context, r *result) error {
 const isReferenced = "EXISTS (SELECT FROM pg_constraint WHERE confrelid = to_regclass($1))"
 
 func (r *result) createStatement(wanted []definition) string {
-	var parts []string
-	for _, c := range wanted {
-		parts = append(parts, pgquery.Quote(c.name)+" "+c.typ)
-	}
+	parts := lists.Map(wanted, func(c definition) string { return pgquery.Quote(c.name) + " " + c.typ })
 	if len(r.key) > 0 {
 		parts = append(parts, r.primaryKey())
 	}
 	return fmt.Sprintf("CREATE TABLE %s (%s)", r.name, strings.Join(parts, ", "))
 }
 
-func (r *result) primaryKey() string { return "PRIMARY KEY (" + listOf(r.key, "%s") + ")" }
+func (r *result) primaryKey() string { return "PRIMARY KEY (" + pgquery.List(r.key, "%s") + ")" }
 
-func (r *result) names() (all []string) {
-	for _, c := range r.columns {
-		all = append(all, c.Name)
-	}
-	return all
-}
-
-// listOf applies a format to each name in quotes, and joins the results with commas.
-func listOf(names []string, format string) string {
-	var parts []string
-	for _, name := range names {
-		parts = append(parts, fmt.Sprintf(format, pgquery.Quote(name)))
-	}
-	return strings.Join(parts, ", ")
-}
+func (r *result) names() []string { return lists.Map(r.columns, (*planv1.Column).GetName) }
 
 // storedQuery lists a table's columns: the definition, the primary key if the column is in it, and an object that keeps the column from changing.
 const storedQuery = `SELECT attname,
@@ -233,10 +218,7 @@ func (c *sqlCommit) amendView(ctx context.Context, record *tuple.Record) error {
 	if !c.views[r.planned].exists {
 		return r.lostProblem()
 	}
-	var dropped []string
-	for _, name := range record.Old {
-		dropped = append(dropped, string(name.Text))
-	}
+	dropped := lists.Map(record.Old, func(name tuple.Field) string { return string(name.Text) })
 	wanted, err := r.definitions(ctx, db)
 	if err != nil {
 		return err
