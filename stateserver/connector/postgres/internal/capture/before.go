@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/jackc/pglogrepl"
+
+	"github.com/holdfast-io/holdfast/internal/lists"
 )
 
 // The values of pg_class.relreplident for REPLICA IDENTITY DEFAULT, FULL and USING INDEX.
@@ -35,11 +37,7 @@ func (c Change) hasFormerRow() bool {
 }
 
 // WithoutFormerRows returns the names of the table's parts whose replica identity is not FULL.
-func (t *Table) WithoutFormerRows() (names []string) {
-	for _, p := range t.Parts {
-		if p.Identity != IdentityFull {
-			names = append(names, p.Name)
-		}
-	}
-	return names
+func (t *Table) WithoutFormerRows() []string {
+	lacking := lists.Filter(t.Parts, func(p Part) bool { return p.Identity != IdentityFull })
+	return lists.Map(lacking, func(p Part) string { return p.Name })
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/region"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -228,35 +229,26 @@ func (t *Table) xmin() string {
 }
 
 func (t *Table) part(oid uint32) *Part {
-	if i := slices.IndexFunc(t.Parts, func(p Part) bool { return p.OID == oid }); i >= 0 {
-		return &t.Parts[i]
-	}
-	return nil
+	return lists.Pointer(t.Parts, func(p Part) bool { return p.OID == oid })
 }
 
 // ColumnNames returns the names of the columns, in their order.
-func (t *Table) ColumnNames() (names []string) {
-	for _, c := range t.Columns {
-		names = append(names, c.Name)
-	}
-	return names
+func (t *Table) ColumnNames() []string {
+	return lists.Map(t.Columns, func(c Column) string { return c.Name })
 }
 
 // Column returns the column with the given name, or nil.
 func (t *Table) Column(name string) *Column {
-	if i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name }); i >= 0 {
-		return &t.Columns[i]
-	}
-	return nil
+	return lists.Pointer(t.Columns, func(c Column) bool { return c.Name == name })
 }
 
 // PartList returns the OIDs of the tables' parts, as an array.
 func PartList(tables ...*Table) string {
-	var oids []uint32
-	for _, t := range tables {
-		for _, p := range t.Parts {
-			oids = append(oids, p.OID)
-		}
-	}
-	return pgquery.Array(oids)
+	parts := lists.FlatMap(tables, func(t *Table) []Part { return t.Parts })
+	return pgquery.Array(lists.Map(parts, func(p Part) uint32 { return p.OID }))
+}
+
+// oidList returns the OIDs of the tables themselves, as an array.
+func oidList(tables []*Table) string {
+	return pgquery.Array(lists.Map(tables, func(t *Table) uint32 { return t.OID }))
 }

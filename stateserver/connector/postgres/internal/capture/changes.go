@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
@@ -60,12 +61,7 @@ func (r *Reader) ReceiveChanges(ctx context.Context, limit int, until LSN, p Pac
 		}
 	}
 	r.Pending = r.Room
-	for _, t := range r.Tables {
-		if err := r.dropUnread(ctx, t); err != nil {
-			return err
-		}
-	}
-	return nil
+	return lists.Each(r.Tables, func(t *Followed) error { return r.dropUnread(ctx, t) })
 }
 
 // pass notes the transaction and the partition of an event.
@@ -146,10 +142,7 @@ func (r *Reader) locate(ctx context.Context, t *Followed, changes []*Change) ([]
 	if len(changes) == 0 || progress.Last == nil && !progress.Whole {
 		return zones, nil
 	}
-	keys := make([][]string, len(changes))
-	for i, c := range changes {
-		keys[i] = c.Layout.keyTexts(c.Key)
-	}
+	keys := lists.Map(changes, func(c *Change) []string { return c.Layout.keyTexts(c.Key) })
 	args := []string{pgquery.JSON(keys)}
 	upTo := func(bound []string) string {
 		if bound == nil {

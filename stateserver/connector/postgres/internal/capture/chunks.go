@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/lists"
 )
 
 const (
@@ -53,10 +54,7 @@ func nextLimit(rows, size, limit, most int) int {
 
 // UnreadTable returns the first table whose reading is not complete, or nil.
 func (r *Reader) UnreadTable() *Followed {
-	if i := slices.IndexFunc(r.Tables, func(t *Followed) bool { return t.Reading != nil }); i >= 0 {
-		return r.Tables[i]
-	}
-	return nil
+	return lists.Find(r.Tables, func(t *Followed) bool { return t.Reading != nil })
 }
 
 // `awaited` returns the position that the slot must reach before the table's next chunk. Once the slot has reached that position,

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/region"
 )
 
@@ -52,26 +53,16 @@ func (s *Shape) hasDeparted(oid uint32) bool {
 
 // hasLost reports whether the table lacks a partition whose region the shape does not know.
 func (s *Shape) hasLost(t *Table) bool {
-	unknown := 0
-	for _, mark := range s.Parts {
-		if mark.Region == nil {
-			unknown++
-		}
-	}
+	missing := maps.Clone(s.Parts)
 	for _, p := range t.Parts {
-		if mark, known := s.Parts[p.OID]; known && mark.Region == nil {
-			unknown--
-		}
+		delete(missing, p.OID)
 	}
-	return unknown > 0
+	return slices.ContainsFunc(slices.Collect(maps.Values(missing)), func(mark partMark) bool { return mark.Region == nil })
 }
 
 // DepartedRegions returns the regions of the departure's partitions.
-func (s *Shape) DepartedRegions() (regions []region.Region) {
-	for _, oid := range s.Departure.Parts {
-		regions = append(regions, s.Parts[oid].Region)
-	}
-	return regions
+func (s *Shape) DepartedRegions() []region.Region {
+	return lists.Map(s.Departure.Parts, func(oid uint32) region.Region { return s.Parts[oid].Region })
 }
 
 // SteadyRegions returns regions in which the departure's partitions cannot have had a row.

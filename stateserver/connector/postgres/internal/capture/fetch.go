@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
@@ -78,11 +78,8 @@ func (c *Change) Missing() []Field {
 
 // lookUp returns the query for the values that a change lacks. Its parameters are the texts of the key.
 func (t *Followed) lookUp(c *Change) string {
-	var columns []string
-	for _, f := range c.Missing() {
-		columns = append(columns, pgquery.Quote(f.Column))
-	}
-	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", strings.Join(columns, ", "), t.Alone(), t.equal(t.keyColumns(), t.keyOf("$%d", 1)))
+	columns := lists.Join(c.Missing(), ", ", func(f Field) string { return pgquery.Quote(f.Column) })
+	return fmt.Sprintf("SELECT %s FROM %s WHERE %s", columns, t.Alone(), t.equal(t.keyColumns(), t.keyOf("$%d", 1)))
 }
 
 // readValues runs the queries of lookUp, and adapts their number to the size of the values.

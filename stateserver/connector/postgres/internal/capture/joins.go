@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
@@ -169,11 +170,8 @@ func (r *Reader) limitReading(ctx context.Context, t *Followed) error {
 	}
 	sql := fmt.Sprintf("SELECT %s FROM %s ORDER BY %s DESC LIMIT 1", t.keyList(), t.Alone(), strings.Join(t.keyColumns(), " DESC, "))
 	return r.DB.EachRow(ctx, RowQuery{SQL: sql}, func(values [][]byte) {
-		if slices.ContainsFunc(values, t.Current.illegible) { // the state cannot hold this key
-			return
-		}
-		for _, v := range values {
-			c.end = append(c.end, string(v))
+		if !slices.ContainsFunc(values, t.Current.illegible) { // otherwise the state cannot hold this key
+			c.end = lists.Map(values, func(v []byte) string { return string(v) })
 		}
 	})
 }

@@ -5,17 +5,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
 // keyColumns returns the quoted columns of the key.
-func (t *Table) keyColumns() []string {
-	names := make([]string, len(t.Key))
-	for i, name := range t.Key {
-		names[i] = pgquery.Quote(name)
-	}
-	return names
-}
+func (t *Table) keyColumns() []string { return lists.Map(t.Key, pgquery.Quote) }
 
 func (t *Table) keyList() string { return strings.Join(t.keyColumns(), ", ") }
 
@@ -63,10 +58,9 @@ func (t *Table) ChunkQuery(columns string, progress *Reading, limit int) string 
 		bound = " AND NOT (" + strings.Join(t.greater(t.keyColumns(), t.keyOf("$%d", len(progress.Last)+1)), " OR ") + ")"
 	}
 	order := fmt.Sprintf("ORDER BY %s LIMIT %d", t.keyList(), limit)
-	var queries []string
-	for _, condition := range ranges {
-		queries = append(queries, fmt.Sprintf("SELECT %s FROM %s WHERE %s %s", columns, t.Alone(), condition+bound, order))
-	}
+	queries := lists.Map(ranges, func(condition string) string {
+		return fmt.Sprintf("SELECT %s FROM %s WHERE %s %s", columns, t.Alone(), condition+bound, order)
+	})
 	if len(queries) == 1 {
 		return queries[0]
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
@@ -76,10 +77,7 @@ func (f *Field) absentIn(row Tuple) bool {
 
 // Field returns the field for a column, or nil.
 func (l *Layout) Field(column string) *Field {
-	if i := slices.IndexFunc(l.Fields, func(f Field) bool { return f.Column == column }); i >= 0 {
-		return &l.Fields[i]
-	}
-	return nil
+	return lists.Pointer(l.Fields, func(f Field) bool { return f.Column == column })
 }
 
 // BlankRow returns a tuple for the rows of a query, and the quoted columns that the query must select.
@@ -100,10 +98,7 @@ func (r *Reader) LayoutOf(ctx context.Context, t *Followed, m *pglogrepl.Relatio
 	if t.Relation == m {
 		return t.logged, nil
 	}
-	columns := make([]Column, len(m.Columns))
-	for i, c := range m.Columns {
-		columns[i] = Column{Name: c.Name, Type: c.DataType}
-	}
+	columns := lists.Map(m.Columns, func(c *pglogrepl.RelationMessageColumn) Column { return Column{Name: c.Name, Type: c.DataType} })
 	l, err := r.consumer.NewLayout(ctx, t.Table, columns)
 	if err != nil {
 		return nil, err
@@ -149,11 +144,7 @@ func (l *Layout) illegibleKey(row Tuple) string {
 }
 
 func (l *Layout) keyTexts(row Tuple) []string {
-	texts := make([]string, len(l.Key))
-	for i, f := range l.Key {
-		texts[i] = string(row[f.Index].Data)
-	}
-	return texts
+	return lists.Map(l.Key, func(f Field) string { return string(row[f.Index].Data) })
 }
 
 // A Record is the value text[start:end], with its timestamp. If Err is set, the value does not fit the program's type.

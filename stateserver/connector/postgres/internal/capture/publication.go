@@ -59,11 +59,7 @@ FROM pg_publication p WHERE pubname = $1`
 const sameVersion = "Holdfast continues the version "
 
 func (c *Config) readPublication(ctx context.Context, db *Session, tables []*Table) (p publication, _ error) {
-	var oids []uint32
-	for _, t := range tables {
-		oids = append(oids, t.OID)
-	}
-	err := db.Get(ctx, &p, publicationQuery, c.publication(), pgquery.Array(oids))
+	err := db.Get(ctx, &p, publicationQuery, c.publication(), oidList(tables))
 	if errors.Is(err, ErrNoRow) {
 		return p, nil
 	}
@@ -179,8 +175,7 @@ func (c *Config) ensurePublication(ctx context.Context, db *Session, s Server, t
 		if statements == "" {
 			return c.readPublication(ctx, db, tables)
 		}
-		var found struct{ Restoring bool }
-		if err := db.Get(ctx, &found, "SELECT "+postgres.IsRestoring+" AS restoring"); err != nil || found.Restoring {
+		if restoring, err := pgquery.Value[bool](ctx, db.Get, "SELECT "+postgres.IsRestoring); err != nil || restoring {
 			return publication{}, cmp.Or[error](err, Waiting("the publication is not changed while pg_restore is connected"))
 		}
 		if err := db.Exec(ctx, briefly+statements); err != nil && !pgquery.HasCode(err, duplicateObject, uniqueViolation) { // a zombie was faster

@@ -3,6 +3,9 @@ package capture
 import (
 	"fmt"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 // A selection says which columns the rows of one version of a program have. A version with more columns needs the rows again.
@@ -13,11 +16,7 @@ type selection struct {
 }
 
 func (c *Config) selection() *selection {
-	s := &selection{Excluded: c.Excluded}
-	for _, f := range c.fields {
-		s.Fields = append(s.Fields, f.Name)
-	}
-	return s
+	return &selection{Fields: lists.Map(c.fields, func(f rows.Column) string { return f.Name }), Excluded: c.Excluded}
 }
 
 func (s *selection) has(column string) bool {
@@ -26,12 +25,8 @@ func (s *selection) has(column string) bool {
 
 // noteNewColumns plans another reading of a table whose earlier rows lack a column that this version reads.
 func (r *programConsumer) noteNewColumns(t *Followed) {
-	var added []string
-	for _, c := range t.Columns {
-		if was := r.Stored.Selection; was != nil && r.rules.wanted(c.Name) && !was.has(c.Name) {
-			added = append(added, c.Name)
-		}
-	}
+	was := r.Stored.Selection
+	added := lists.Filter(t.ColumnNames(), func(name string) bool { return was != nil && r.rules.wanted(name) && !was.has(name) })
 	switch {
 	case added == nil || t.Reading != nil && t.Reading.Last == nil && !t.Reading.Whole: // all rows are still to come
 	case r.readsAgain() && r.Emit != EmitInserts:

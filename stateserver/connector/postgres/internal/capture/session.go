@@ -155,7 +155,5 @@ func (l *LSN) UnmarshalText(text []byte) error {
 
 // `flushed` returns how far the server's log is durable.
 func (s *Session) flushed(ctx context.Context) (LSN, error) {
-	var row struct{ Flushed LSN }
-	err := s.Get(ctx, &row, "SELECT pg_current_wal_flush_lsn() AS flushed")
-	return row.Flushed, err
+	return pgquery.Value[LSN](ctx, s.Get, "SELECT pg_current_wal_flush_lsn()")
 }

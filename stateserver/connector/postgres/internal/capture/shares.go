@@ -4,8 +4,8 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
@@ -26,8 +26,8 @@ func (c *Config) shares(tables []*Table) []share {
 	inserts.Publication = ""
 	inserts.publishesInserts = true
 	return []share{
-		{c, slices.DeleteFunc(slices.Clone(tables), func(t *Table) bool { return t.InsertsOnly })},
-		{&inserts, slices.DeleteFunc(slices.Clone(tables), func(t *Table) bool { return !t.InsertsOnly })},
+		{c, lists.Filter(tables, func(t *Table) bool { return !t.InsertsOnly })},
+		{&inserts, lists.Filter(tables, func(t *Table) bool { return t.InsertsOnly })},
 	}
 }
 
@@ -64,14 +64,10 @@ func (c *Config) prunePublications(ctx context.Context, db *Session, tables []*T
 		if !c.Prunes || s.Publication == s.name {
 			continue
 		}
-		var read []uint32 // without their partitions, which an earlier plan may have read one by one
-		for _, t := range s.tables {
-			read = append(read, t.OID)
-		}
-		var row struct{ Surplus string }
-		err := db.Get(ctx, &row, surplusQuery, s.name, pgquery.Array(read))
-		if err == nil && row.Surplus != "" {
-			err = db.Exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", pgquery.Quote(s.name), row.Surplus))
+		// An earlier plan may have read the partitions of a table one by one, so those are surplus too.
+		surplus, err := pgquery.Value[string](ctx, db.Get, surplusQuery, s.name, oidList(s.tables))
+		if err == nil && surplus != "" {
+			err = db.Exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", pgquery.Quote(s.name), surplus))
 		}
 		if err != nil {
 			return err

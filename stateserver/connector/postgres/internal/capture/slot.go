@@ -75,8 +75,7 @@ func (r *Reader) freeSlot(ctx context.Context) (slot, error) {
 		case tries == 10:
 			return s, Waiting(fmt.Sprintf("the slot %s is in use by the server's process %d", r.slot(), s.Holder))
 		case s.Ours && time.Since(r.lostAt) >= evictAfter:
-			var ended struct{}
-			if err := r.DB.Get(ctx, &ended, "SELECT pg_terminate_backend($1)", strconv.Itoa(s.Holder)); err != nil {
+			if err := r.DB.Get(ctx, &struct{}{}, "SELECT pg_terminate_backend($1)", strconv.Itoa(s.Holder)); err != nil {
 				return s, err
 			}
 		}
@@ -176,9 +175,8 @@ func (c *Config) CheckSlot(ctx context.Context, db *Session) error {
 		}
 		return c.checkGivenSlot(found)
 	}
-	var slots struct{ Exhausted bool }
 	const sql = `SELECT count(*) >= current_setting('max_replication_slots')::int AS exhausted FROM pg_replication_slots WHERE NOT starts_with(slot_name, $1)`
-	if err := db.Get(ctx, &slots, sql, c.name); err != nil || !slots.Exhausted {
+	if exhausted, err := pgquery.Value[bool](ctx, db.Get, sql, c.name); err != nil || !exhausted {
 		return err
 	}
 	return c.noFreeSlot()

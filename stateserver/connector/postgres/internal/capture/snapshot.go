@@ -3,6 +3,8 @@ package capture
 import (
 	"context"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
 // XID is the id of a transaction without its epoch, as the slot reports it.
@@ -52,12 +54,11 @@ func (s *Session) Commit(ctx context.Context) error { return s.Exec(ctx, "COMMIT
 // Finish ends a transaction that has read the given tables. To an older snapshot, a table that has been rewritten looks empty, so that is
 // an error.
 func (s *Session) Finish(ctx context.Context, tables ...*Table) error {
-	var row struct{ Rewritten bool }
 	const sql = "SELECT bool_or(relfilenode <> pg_relation_filenode(oid)) AS rewritten FROM pg_class WHERE oid = ANY ($1::oid[])"
-	if err := s.Get(ctx, &row, sql, PartList(tables...)); err != nil {
+	switch rewritten, err := pgquery.Value[bool](ctx, s.Get, sql, PartList(tables...)); {
+	case err != nil:
 		return err
-	}
-	if row.Rewritten {
+	case rewritten:
 		return Waiting("a table was rewritten while the source read it")
 	}
 	return s.Commit(ctx)

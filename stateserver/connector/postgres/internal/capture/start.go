@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
@@ -117,11 +118,8 @@ func (r *Reader) inspect(ctx context.Context, replication *pgconn.PgConn, f *fin
 }
 
 // Described returns the present description of each table.
-func (r *Reader) Described() (all []*Table) {
-	for _, t := range r.Tables {
-		all = append(all, t.Table)
-	}
-	return all
+func (r *Reader) Described() []*Table {
+	return lists.Map(r.Tables, func(t *Followed) *Table { return t.Table })
 }
 
 // IsNew reports whether the source has no position yet.

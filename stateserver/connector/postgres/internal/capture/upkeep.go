@@ -80,10 +80,9 @@ func (c *Config) release(ctx context.Context) error {
 		return err
 	}
 	defer db.Close()
-	var found struct{}
 	const drop = "SELECT count(pg_drop_replication_slot(slot_name)) FROM pg_replication_slots WHERE slot_name = $1 AND database = current_database()"
 	if c.Slot != c.name {
-		if err := db.Get(ctx, &found, drop, c.name); err != nil {
+		if err := db.Get(ctx, &struct{}{}, drop, c.name); err != nil {
 			return err
 		}
 	}
@@ -94,9 +93,8 @@ func (c *Config) release(ctx context.Context) error {
 }
 
 func (c *Config) dropPublication(ctx context.Context, db *Session, name string) error {
-	var found struct{ Owned bool }
-	err := db.Get(ctx, &found, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AND "+mayWrite+" AS owned FROM pg_publication WHERE pubname = $1", name)
-	if err != nil || !found.Owned || c.Publication == name {
+	owned, err := pgquery.Value[bool](ctx, db.Get, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AND "+mayWrite+" FROM pg_publication WHERE pubname = $1", name)
+	if err != nil || !owned || c.Publication == name {
 		return err
 	}
 	return db.Exec(ctx, "DROP PUBLICATION IF EXISTS "+pgquery.Quote(name))

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -24,10 +25,7 @@ const opClear = 't'
 
 // NewLayout returns the layout whose fields are the plan's columns. It is not `identified` if one is missing or has another type than now.
 func (*consumer) NewLayout(_ context.Context, t *capture.Table, columns []capture.Column) (*capture.Layout, error) {
-	l := &capture.Layout{Check: tableOf(t).staleColumn()}
-	for _, c := range columns {
-		l.Columns = append(l.Columns, c.Name)
-	}
+	l := &capture.Layout{Check: tableOf(t).staleColumn(), Columns: lists.Map(columns, func(c capture.Column) string { return c.Name })}
 	for _, c := range planOf(t).Columns {
 		i := slices.Index(l.Columns, c.Name)
 		if i < 0 || columns[i].Type != t.Column(c.Name).Type {
@@ -39,9 +37,7 @@ func (*consumer) NewLayout(_ context.Context, t *capture.Table, columns []captur
 			Encode:     func(dst, text []byte) []byte { return append(dst, text...) },
 		})
 	}
-	for _, name := range t.Key {
-		l.Key = append(l.Key, *l.Field(name))
-	}
+	l.Key = lists.Map(t.Key, func(name string) capture.Field { return *l.Field(name) })
 	l.Identified = true
 	return l, nil
 }

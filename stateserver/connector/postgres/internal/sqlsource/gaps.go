@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pglogrepl"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
@@ -86,15 +87,15 @@ func (r *consumer) Resume(t *capture.Followed, was *capture.Progress, g *capture
 
 // emitClear emits the next Clear that must precede a reading. It reports whether there was one.
 func (r *consumer) emitClear(b *source.Batch) bool {
-	i := slices.IndexFunc(r.Tables, func(t *capture.Followed) bool { return t.Uncleared })
-	if i < 0 {
+	t := lists.Find(r.Tables, func(t *capture.Followed) bool { return t.Uncleared })
+	if t == nil {
 		return false
 	}
-	index := planOf(r.Tables[i].Table).index
+	index := planOf(t.Table).index
 	r.emitRecord(b, &sqltuple.Record{Op: sqltuple.Clear, Table: index, Text: r.reasons[index]})
 	delete(r.reasons, index)
-	r.noteChange(r.Tables[i])
-	r.Tables[i].Uncleared = false
+	r.noteChange(t)
+	t.Uncleared = false
 	return true
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
@@ -99,12 +100,10 @@ func (p premises) isRetyped(t *table, now *planv1.Column) bool {
 
 // rewrittenColumn returns a computed column whose stored values may have changed since a shape, or "".
 func (t *table) rewrittenColumn(was *capture.Shape) string {
-	for _, g := range t.computed {
-		if former := was.Columns[g.Name].Definition; former != 0 && former != g.Definition {
-			return g.Name
-		}
-	}
-	return ""
+	return lists.Find(t.computed, func(g generatedColumn) bool {
+		former := was.Columns[g.Name].Definition
+		return former != 0 && former != g.Definition
+	}).Name
 }
 
 // staleColumn returns an SQL expression for the index in t.computed of a column whose stored value is stale, which is null for most

@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -102,16 +103,9 @@ func (in *Inspector) CheckUses(ctx context.Context, uses []*planv1.Use, tables [
 // setKey chooses the first logged key whose columns can be read.
 func setKey(out *catalog.Table, t *table) {
 	hidden := func(name string) bool { return out.Unreadable[name] != "" || out.Generated[name] != "" }
-	for _, key := range t.loggedKeys() {
-		if slices.ContainsFunc(key, hidden) {
-			continue
-		}
-		for _, name := range key {
-			out.Key = append(out.Key, uint32(slices.Index(t.ColumnNames(), name)))
-		}
-		return
-	}
-	out.LacksIdentity = len(t.WithoutFormerRows()) > 0
+	key := lists.Find(t.loggedKeys(), func(key []string) bool { return !slices.ContainsFunc(key, hidden) })
+	out.Key = lists.Map(key, func(name string) uint32 { return uint32(slices.Index(t.ColumnNames(), name)) })
+	out.LacksIdentity = key == nil && len(t.WithoutFormerRows()) > 0
 }
 
 // mayGetIdentity reports whether REPLICA IDENTITY FULL would override no choice of the user, and make no update fail.

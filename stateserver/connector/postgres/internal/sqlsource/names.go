@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -113,10 +114,7 @@ func (o object) takesOver(use *planv1.Use, implicit []expr.Conversion) bool {
 	case use.Name != o.Name || use.Kind.String() != "USE_KIND_"+o.Kind:
 		return false
 	case isCall:
-		overload := expr.Rival{Optional: o.Optional, Variadic: o.Variadic}
-		for _, t := range o.Types {
-			overload.Parameters = append(overload.Parameters, t.parameter())
-		}
+		overload := expr.Rival{Parameters: lists.Map(o.Types, namedType.parameter), Optional: o.Optional, Variadic: o.Variadic}
 		return overload.Displaces(use.Name, use.Types, implicit)
 	case use.Kind == planv1.UseKind_USE_KIND_CAST:
 		return !o.Plain && o.conversion().Converts(use.Types[0], use.Types[1])
@@ -175,16 +173,8 @@ func (m *meanings) conflict(use *planv1.Use) (cause, remedy string) {
 }
 
 func (m *meanings) rivalOf(use *planv1.Use) *object {
-	var implicit []expr.Conversion
-	for _, o := range m.Objects {
-		if o.Implicit {
-			implicit = append(implicit, o.conversion())
-		}
-	}
-	if i := slices.IndexFunc(m.Objects, func(o object) bool { return o.takesOver(use, implicit) }); i >= 0 {
-		return &m.Objects[i]
-	}
-	return nil
+	implicit := lists.Map(lists.Filter(m.Objects, func(o object) bool { return o.Implicit }), object.conversion)
+	return lists.Pointer(m.Objects, func(o object) bool { return o.takesOver(use, implicit) })
 }
 
 // findConflict returns the first use that has another meaning in the session's database and search path, or nil.
@@ -193,7 +183,7 @@ func findConflict(ctx context.Context, db *capture.Session, uses []*planv1.Use, 
 		return nil, nil
 	}
 	var m meanings
-	if err := db.Get(ctx, &m, namesQuery, pgquery.JSON(uses), pgquery.JSON(append([]string{}, tables...))); err != nil {
+	if err := db.Get(ctx, &m, namesQuery, pgquery.JSON(uses), pgquery.JSONArray(tables)); err != nil {
 		return nil, err
 	}
 	for _, use := range uses {

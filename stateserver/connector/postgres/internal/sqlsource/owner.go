@@ -6,7 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
@@ -18,11 +20,7 @@ const dropProxy = "DISCARD TEMP; " + pgdeclare.ForgetStatements
 
 // asRole creates a proxy, and returns the statement that gives the same texts as the query.
 func asRole(ctx context.Context, db *capture.Session, role string, q capture.RowQuery) (string, error) {
-	var names, texts []string
-	for i := range q.Width {
-		names = append(names, fmt.Sprint("c", i))
-		texts = append(texts, pgdeclare.TextOf(names[i]))
-	}
+	names := pgquery.Numbered("c", 0, q.Width)
 	// The owner's functions may count on the usual search path.
 	p := pgdeclare.Proxy{Owner: role, SearchPath: `"$user", public, pg_temp`, Parameters: slices.Repeat([]string{"text"}, len(q.Args))}
 	var call string
@@ -31,7 +29,7 @@ func asRole(ctx context.Context, db *capture.Session, role string, q capture.Row
 		p.Returns = "boolean"
 		call = "SELECT FROM (" + p.Call() + ") q"
 	} else {
-		p.Query = fmt.Sprintf("SELECT %s FROM (%s) q (%s)", strings.Join(texts, ", "), q.SQL, strings.Join(names, ", "))
+		p.Query = fmt.Sprintf("SELECT %s FROM (%s) q (%s)", lists.Join(names, ", ", pgdeclare.TextOf), q.SQL, strings.Join(names, ", "))
 		p.Returns = "record"
 		call = fmt.Sprintf("%s AS (%s text)", p.Call(), strings.Join(names, " text, "))
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
 // A partitioned table without a primary key is never published, because a new partition would lack a replica identity. A plan reads its
@@ -18,12 +19,9 @@ const partitionsOf = `(SELECT json_agg(json_build_object('schema', nspname, 'nam
 		AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = id AND indisprimary AND indimmediate))`
 
 // describePartitions sets the Partitions of a table. A publication of the user may have the table itself, so its jobs get none.
-func (in *Inspector) describePartitions(ctx context.Context, out *catalog.Table) error {
-	if !out.Partitioned || in.rules.Publication != "" {
-		return nil
+func (in *Inspector) describePartitions(ctx context.Context, out *catalog.Table) (err error) {
+	if out.Partitioned && in.rules.Publication == "" {
+		out.Partitions, err = pgquery.Value[[]catalog.Name](ctx, in.db.Get, "SELECT "+partitionsOf+" FROM to_regclass($1) id", out.QuotedName())
 	}
-	var found struct{ Partitions []catalog.Name }
-	err := in.db.Get(ctx, &found, "SELECT "+partitionsOf+" AS partitions FROM to_regclass($1) id", out.QuotedName())
-	out.Partitions = found.Partitions
 	return err
 }

@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -54,12 +55,11 @@ func (p *planned) uses(column string) bool {
 	return slices.ContainsFunc(p.Columns, func(c *planv1.Column) bool { return c.Name == column })
 }
 
-func (p *planned) keyNames() (names []string) {
-	for _, i := range p.Key {
-		names = append(names, p.Columns[i].Name)
-	}
-	return names
+func (p *planned) key() []*planv1.Column {
+	return lists.Map(p.Key, func(i uint32) *planv1.Column { return p.Columns[i] })
 }
+
+func (p *planned) keyNames() []string { return lists.Map(p.key(), (*planv1.Column).GetName) }
 
 // describeExactly reads the table with the given name, in SQL's notation. It returns ErrNoRow if there is none.
 func describeExactly(ctx context.Context, db *capture.Session, name string) (*table, []postgres.PlanColumn, error) {
@@ -177,13 +177,10 @@ func (c *rules) checkFollowable(t *capture.Table) error {
 const firstUserOID = 16384
 
 // loggedKeys returns the keys that come with every update and delete, the best one first.
-func (t *table) loggedKeys() (keys [][]string) {
-	for _, key := range [][]string{t.Key, t.Parts[0].Indexed} {
-		if len(key) > 0 && !slices.ContainsFunc(t.Parts, func(p capture.Part) bool { return !p.Logs(key) }) {
-			keys = append(keys, key)
-		}
-	}
-	return keys
+func (t *table) loggedKeys() [][]string {
+	return lists.Filter([][]string{t.Key, t.Parts[0].Indexed}, func(key []string) bool {
+		return len(key) > 0 && !slices.ContainsFunc(t.Parts, func(p capture.Part) bool { return !p.Logs(key) })
+	})
 }
 
 // takePlannedKey makes the plan's key the key of the table, if it still identifies the table's changes.

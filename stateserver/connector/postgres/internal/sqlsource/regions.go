@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/region"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -24,22 +25,12 @@ func (c *rules) findRegions(t *table) error {
 	dividedBy := map[uint32]*planv1.Column{}
 	regions := map[uint32]region.Region{}
 	for i, p := range t.Parts { // a parent precedes its partitions
-		dividedBy[p.OID] = t.plan.keyColumn(p.DividedBy)
+		dividedBy[p.OID] = lists.Find(t.plan.key(), func(c *planv1.Column) bool { return c.Name == p.DividedBy })
 		if i > 0 {
 			regions[p.OID] = append(slices.Clone(regions[p.Parent]), region.ParseBound(session, dividedBy[p.Parent], p.Bound))
 		}
 		if regions[p.OID].IsLimited() {
 			t.Parts[i].Region = regions[p.OID]
-		}
-	}
-	return nil
-}
-
-// keyColumn returns the column of the key that has the given name, or nil.
-func (p *planned) keyColumn(name string) *planv1.Column {
-	for _, i := range p.Key {
-		if p.Columns[i].Name == name {
-			return p.Columns[i]
 		}
 	}
 	return nil
@@ -57,15 +48,7 @@ func (p *planned) keyValues(s *value.Session, l *capture.Layout, row capture.Tup
 
 // withinAny returns the condition that a row lies within any of the regions. The server can prune partitions by it.
 func withinAny(regions []region.Region) string {
-	var alternatives []string
-	for _, r := range regions {
-		var conditions []string
-		for _, b := range r {
-			conditions = append(conditions, conditionOf(b))
-		}
-		alternatives = append(alternatives, strings.Join(conditions, " AND "))
-	}
-	return strings.Join(alternatives, " OR ")
+	return lists.Join(regions, " OR ", func(r region.Region) string { return lists.Join(r, " AND ", conditionOf) })
 }
 
 func conditionOf(b region.Bound) string {
@@ -73,11 +56,7 @@ func conditionOf(b region.Bound) string {
 		return fmt.Sprintf("%s OPERATOR(pg_catalog.%s) %s", pgquery.Quote(b.Column), operator, pgquery.Literal(text))
 	}
 	if len(b.In) > 0 {
-		var alternatives []string
-		for _, text := range b.In {
-			alternatives = append(alternatives, compared("=", text))
-		}
-		return "(" + strings.Join(alternatives, " OR ") + ")"
+		return "(" + lists.Join(b.In, " OR ", func(text string) string { return compared("=", text) }) + ")"
 	}
 	conditions := []string{"true"}
 	if b.From != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/region"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -70,12 +71,7 @@ func (r *consumer) removalHold(t *capture.Followed) string {
 }
 
 // firstRemovalHold is like removalHold, for any table.
-func (r *consumer) firstRemovalHold() (hold string) {
-	for _, t := range r.Tables {
-		hold = cmp.Or(hold, r.removalHold(t))
-	}
-	return hold
-}
+func (r *consumer) firstRemovalHold() string { return cmp.Or(lists.Map(r.Tables, r.removalHold)...) }
 
 // isDetaching reports whether a partition that has left the table may still have writers, whose changes are published as the table's.
 func (r *consumer) isDetaching(t *capture.Followed) bool {

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -77,9 +78,7 @@ func (c *rules) addTables(plan *planv1.Source) {
 
 func (c *rules) add(relation *planv1.Relation, index int, watched bool, id string) {
 	p := &planned{Relation: relation, index: index, watched: watched}
-	for _, column := range relation.Columns {
-		p.longest = append(p.longest, varcharLength(column.Type))
-	}
+	p.longest = lists.Map(relation.Columns, func(c *planv1.Column) int { return varcharLength(c.Type) })
 	name := p.quotedName()
 	c.plans[name+id] = p
 	c.TableKeys = append(c.TableKeys, name+id)
@@ -107,13 +106,9 @@ func (*rules) Reads(t *capture.Table, column string) bool {
 
 // CheckNewJob implements [capture.Rules].
 func (c *rules) CheckNewJob(ctx context.Context, db *capture.Session, tables []*capture.Table) error {
-	for _, t := range tables {
-		if c.proxyRole(t) != "" {
-			continue
-		}
-		if err := tableOf(t).probeStoredValues(ctx, db); err != nil {
-			return err
-		}
+	direct := lists.Filter(tables, func(t *capture.Table) bool { return c.proxyRole(t) == "" })
+	if err := lists.Each(direct, func(t *capture.Table) error { return tableOf(t).probeStoredValues(ctx, db) }); err != nil {
+		return err
 	}
 	return c.CheckSlot(ctx, db)
 }

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
-	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
@@ -105,8 +104,7 @@ func (r *consumer) readFingerprint(ctx context.Context) (seen capture.Snapshot, 
 		}
 	}
 	ofTables := []string{pgquery.JSON(r.Spec.Topics), capture.PartList(r.Described()...), pgquery.Array(slices.Compact(types))}
-	definitions := append([]*planv1.Definition{}, r.rules.premises.assumptions.GetDefinitions()...)
-	ofPremises := []string{pgquery.JSON(r.rules.premises.viewNames()), pgquery.JSON(definitions)}
+	ofPremises := []string{pgquery.JSONArray(r.rules.premises.viewNames()), pgquery.JSONArray(r.rules.premises.assumptions.GetDefinitions())}
 	result := pgquery.Query(ctx, r.DB.Conn, fingerprintQuery, slices.Concat(ofTables, r.PublicationNames(), ofPremises)...)
 	if result.Err != nil {
 		return seen, "", result.Err

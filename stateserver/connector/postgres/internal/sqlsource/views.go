@@ -14,10 +14,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
-// viewNames returns the sorted names of the inlined views. The result is never nil, so its JSON is an array.
-func (p premises) viewNames() []string {
-	return append([]string{}, slices.Sorted(maps.Keys(p.views))...)
-}
+// viewNames returns the sorted names of the inlined views.
+func (p premises) viewNames() []string { return slices.Sorted(maps.Keys(p.views)) }
 
 // compareViews refuses a view that is no longer what the plan has inlined.
 func (p premises) compareViews(found inlinedViews, place string) error {
