@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -24,7 +24,8 @@ func (s *Views) Plan(ctx context.Context, v pgdeclare.View, beside []*planv1.Pla
 	if err != nil {
 		return plan.Addition{}, err
 	}
-	db.AvoidOverlaps(capturedBy(beside))
+	operators := lists.FlatMap(beside, (*planv1.Plan).GetOperators)
+	db.AvoidOverlaps(lists.FlatMap(operators, plan.TablesOf))
 	rule := postgres.Query(ctx, s.Registry.Conn(), "SELECT min(xmin::text) FROM pg_rewrite WHERE ev_class = to_regclass($1) AND ev_type = '1'", v.Definition)
 	if rule.Err != nil {
 		return plan.Addition{}, rule.Err
@@ -50,55 +51,18 @@ func (s *Views) Plan(ctx context.Context, v pgdeclare.View, beside []*planv1.Pla
 	return plan.Addition{Plan: p, Build: &planv1.Build{Version: v.Version, Declaration: declaration}}, nil
 }
 
-func capturedBy(plans []*planv1.Plan) (tables []catalog.Name) {
-	for _, p := range plans {
-		for _, o := range p.Operators {
-			source := o.GetSource()
-			if source == nil {
-				continue
-			}
-			for _, r := range slices.Concat(source.Relations, catalog.Watched(source)) {
-				if catalog.IsTable(r) {
-					tables = append(tables, catalog.Name{Schema: r.Schema, Name: r.Name})
-				}
-			}
-		}
-	}
-	return tables
-}
-
 // planWithInputs inlines the views that v reads, so that all change in one transaction. That must not change who runs them, or how.
 func (s *Views) planWithInputs(ctx context.Context, db catalog.Database, v pgdeclare.View) (*planv1.Plan, error) {
 	parts := s.withInputs(v, func(input pgdeclare.View) bool {
 		return input.Problem == "" && input.Mode != bind.Recomputed && !input.IsOnDemand && input.Owner == v.Owner && maps.Equal(input.Settings, v.Settings)
 	})
-	var statements []string
-	for _, part := range parts {
-		statements = append(statements, scriptOf([]pgdeclare.View{part}))
-	}
-	return plan.CompileStacked(ctx, plan.Request{Database: s.Database, Catalog: oneDatabase{db}, Mode: v.Mode, FormerModes: s.FormerModes}, statements)
+	only := pgcatalog.Only{Served: db, NoFiles: refusal.Unsupported(-1, "a function with the name of one that reads files", "")}
+	return plan.CompileStacked(ctx, plan.Request{Database: s.Database, Catalog: only, Mode: v.Mode, FormerModes: s.FormerModes}, lists.Map(parts, statementOf))
 }
 
-// scriptOf returns a script with some views. It has no text of a user, apart from quoted names.
-func scriptOf(views []pgdeclare.View) string {
-	var text strings.Builder
-	for _, v := range views {
-		fmt.Fprintf(&text, "CREATE MATERIALIZED VIEW %s AS SELECT * FROM %s;\n", postgres.QualifiedName(v.Schema, v.Name), v.Definition)
-	}
-	return text.String()
-}
-
-// oneDatabase is a catalog that reaches nothing but the served database.
-type oneDatabase struct{ db catalog.Database }
-
-// Database implements [catalog.Catalog].
-func (c oneDatabase) Database(context.Context, map[string]string) (catalog.Database, error) {
-	return c.db, nil
-}
-
-// FileColumns implements [catalog.Catalog].
-func (oneDatabase) FileColumns(context.Context, *planv1.Connector) ([]*planv1.Column, error) {
-	return nil, refusal.Unsupported(-1, "a function with the name of one that reads files", "")
+// statementOf returns the statement of a view. It has no text of a user, apart from quoted names.
+func statementOf(v pgdeclare.View) string {
+	return fmt.Sprintf("CREATE MATERIALIZED VIEW %s AS SELECT * FROM %s;\n", postgres.QualifiedName(v.Schema, v.Name), v.Definition)
 }
 
 // declare makes an operator act as the owner of its view.
@@ -120,20 +84,15 @@ func declare(o *planv1.Operator, v pgdeclare.View, declaration *planv1.Declarati
 }
 
 func (s *Views) setIdentities(ctx context.Context, db *pgcatalog.Database, source *planv1.Source) error {
-	for _, r := range source.GetRelations() {
-		if !r.Changes || len(r.Key) > 0 {
-			continue
-		}
+	keyless := lists.Filter(source.GetRelations(), func(r *planv1.Relation) bool { return r.Changes && len(r.Key) == 0 })
+	return lists.Each(keyless, func(r *planv1.Relation) error {
 		t, err := db.Table(ctx, r.Schema, r.Name)
-		if err != nil {
-			return err
-		}
 		if t == nil || !t.MayGetIdentity {
-			continue
+			return err
 		}
 		if err := s.Registry.LendIdentity(ctx, t.QuotedName()); err != nil {
 			return fmt.Errorf("the table %q has no primary key, and could not get REPLICA IDENTITY FULL yet: %w", r.Name, err)
 		}
-	}
-	return nil
+		return nil
+	})
 }

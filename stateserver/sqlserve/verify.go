@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -32,11 +33,9 @@ func (s *Views) Questions(ctx context.Context, premises map[string]*planv1.Premi
 	for _, v := range views {
 		d := pgverify.DeclaredView{View: v, Question: bind.Question{Query: "TABLE " + v.Definition}}
 		parts := s.withInputs(v, inlinedBy(premises[v.ID]))
-		for _, part := range parts {
-			d.Parts = append(d.Parts, part.ID)
-		}
+		d.Parts = lists.Map(parts, func(part pgdeclare.View) string { return part.ID })
 		if len(parts) > 1 && v.Problem == "" { // only built-in names lack their schema
-			if d.Question, err = plan.ForDatabase(scriptOf(parts), "pg_catalog", &planv1.Result{Schema: v.Schema, Name: v.Name}, find); err != nil {
+			if d.Question, err = plan.ForDatabase(lists.Join(parts, "", statementOf), "pg_catalog", &planv1.Result{Schema: v.Schema, Name: v.Name}, find); err != nil {
 				d.Obstacle = err.Error()
 			}
 		}

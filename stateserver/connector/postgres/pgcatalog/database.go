@@ -3,7 +3,6 @@
 package pgcatalog
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -73,10 +72,12 @@ const zonesQuery = `SELECT json_object_agg(lower(abbrev), extract(epoch FROM utc
 WHERE current_setting('timezone_abbreviations') <> 'Default'`
 
 func (d *Database) readInfo(ctx context.Context) error {
-	var zones struct{ Offsets map[string]int64 }
-	err := cmp.Or(d.get(ctx, &d.info, infoQuery), d.get(ctx, &zones, zonesQuery))
-	if err == nil && zones.Offsets != nil {
-		d.info.Session.RedefinedZones = value.RedefinedZones(zones.Offsets)
+	if err := d.get(ctx, &d.info, infoQuery); err != nil {
+		return err
+	}
+	offsets, err := pgquery.Value[map[string]int64](ctx, d.get, zonesQuery)
+	if offsets != nil {
+		d.info.Session.RedefinedZones = value.RedefinedZones(offsets)
 	}
 	return err
 }
@@ -113,22 +114,21 @@ func (d *Database) Table(ctx context.Context, schema, name string) (*catalog.Tab
 		return nil, d.explain(err)
 	}
 	t := &catalog.Table{Schema: found.Schema, Name: found.Name}
-	err := d.begin(ctx)
-	defer d.end(ctx)
-	if err == nil {
-		err = d.inspector.Describe(ctx, t)
-	}
-	if err == nil {
-		err = d.checkAccess(ctx, t)
-	}
-	if err == nil && found.InPartitions {
-		err = d.checkOverlap(ctx, t, found.OID)
-	}
-	if err == nil && !found.IsView {
-		t.Job, err = postgres.JobOf(ctx, d.pg, t.Schema, t.Name)
-	}
+	err := d.inTransaction(ctx, "", func() error {
+		err := d.inspector.Describe(ctx, t)
+		if err == nil {
+			err = d.checkAccess(ctx, t)
+		}
+		if err == nil && found.InPartitions {
+			err = d.checkOverlap(ctx, t, found.OID)
+		}
+		if err == nil && !found.IsView {
+			t.Job, err = postgres.JobOf(ctx, d.pg, t.Schema, t.Name)
+		}
+		return err
+	})
 	if err != nil {
-		return nil, d.explain(err)
+		return nil, err
 	}
 	for _, column := range found.Key {
 		if i := slices.IndexFunc(t.Columns, func(c *planv1.Column) bool { return c.Name == column }); i >= 0 {
@@ -142,9 +142,14 @@ func (d *Database) Table(ctx context.Context, schema, name string) (*catalog.Tab
 const exactConstants = `SET LOCAL DateStyle = 'ISO, YMD'; SET LOCAL TimeZone = UTC; SET LOCAL IntervalStyle = postgres; SET LOCAL extra_float_digits = 3;
 	SET LOCAL bytea_output = hex; SET LOCAL standard_conforming_strings = on`
 
-// begin starts a transaction with exactConstants.
-func (d *Database) begin(ctx context.Context) error {
-	return d.pg.Exec(ctx, "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL jit = off; SET LOCAL lock_timeout = '"+d.lockTimeout+"'; "+exactConstants).Close()
+// inTransaction calls `ask` in a transaction with exactConstants, which begins with the statement `setUp`. It explains the error.
+func (d *Database) inTransaction(ctx context.Context, setUp string, ask func() error) error {
+	defer d.end(ctx)
+	begin := "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL jit = off; SET LOCAL lock_timeout = '" + d.lockTimeout + "'; " + exactConstants
+	if err := d.pg.Exec(ctx, begin+"; "+setUp).Close(); err != nil {
+		return d.explain(err)
+	}
+	return d.explain(ask())
 }
 
 func (d *Database) end(ctx context.Context) {
@@ -166,9 +171,8 @@ WHERE relkind IN ('r', 'p', 'v', 'm', 'f') AND CASE $1::text WHEN '' THEN nspnam
 
 // TableNames implements [catalog.Database].
 func (d *Database) TableNames(ctx context.Context, schema string) ([]string, error) {
-	var found struct{ Names []string }
-	err := d.get(ctx, &found, namesQuery, schema)
-	return found.Names, d.explain(err)
+	names, err := pgquery.Value[[]string](ctx, d.get, namesQuery, schema)
+	return names, d.explain(err)
 }
 
 const enumQuery = `SELECT format('%s.%I', typnamespace::regnamespace, typname) AS name,

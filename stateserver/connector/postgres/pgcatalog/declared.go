@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
@@ -49,14 +50,14 @@ const schemasQuery = "SELECT CASE WHEN set_config('search_path', $1, true) IS NO
 // ForView calls `plan` with a catalog that has the settings of a declared view, and that runs users' code as its owner. The session
 // must not be in a transaction. It is as before afterwards, or closed. The error is that of `plan`, [ErrLocked], or the database's.
 func (d *Database) ForView(ctx context.Context, v pgdeclare.View, plan func(catalog.Database) error) error {
-	var path struct{ Schemas string }
-	if err := d.get(ctx, &path, schemasQuery, v.Settings["search_path"]); err != nil {
+	schemas, err := pgquery.Value[string](ctx, d.get, schemasQuery, v.Settings["search_path"])
+	if err != nil {
 		return d.explain(err)
 	}
 	own, inspector := *d, *d.inspector // the inspector remembers the server's set-up, which the user may correct
 	own.inspector = &inspector
 	own.info = catalog.Info{}
-	own.view = declaredView{owner: v.Owner, searchPath: v.Settings["search_path"], schemas: path.Schemas}
+	own.view = declaredView{owner: v.Owner, searchPath: v.Settings["search_path"], schemas: schemas}
 	settings := map[string]string{"lock_timeout": d.lockTimeout, "row_security": "on", "standard_conforming_strings": "on"}
 	maps.Copy(settings, v.Settings)
 	settings["search_path"] = pgdeclare.SafePath
@@ -85,9 +86,7 @@ FROM (SELECT key, current_setting(key) AS former, set_config(key, value, false) 
 
 // set changes settings of the session, and returns their former values.
 func (d *Database) set(ctx context.Context, settings map[string]string) (map[string]string, error) {
-	var found struct{ Former map[string]string }
-	err := d.get(ctx, &found, setQuery, pgquery.JSON(settings))
-	return found.Former, err
+	return pgquery.Value[map[string]string](ctx, d.get, setQuery, pgquery.JSON(settings))
 }
 
 // accessQuery also covers definitions, which a plan names without any view's privileges being checked for them.
@@ -108,4 +107,21 @@ func (d *Database) checkAccess(ctx context.Context, t *catalog.Table) error {
 		t.Unfollowable = *found.Doubt
 	}
 	return err
+}
+
+// Only is a [catalog.Catalog] that reaches nothing but one database.
+type Only struct {
+	Served catalog.Database
+	// NoFiles is the answer to a query that reads files.
+	NoFiles error
+}
+
+// Database implements [catalog.Catalog].
+func (c Only) Database(context.Context, map[string]string) (catalog.Database, error) {
+	return c.Served, nil
+}
+
+// FileColumns implements [catalog.Catalog].
+func (c Only) FileColumns(context.Context, *planv1.Connector) ([]*planv1.Column, error) {
+	return nil, c.NoFiles
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -18,8 +19,6 @@ import (
 
 // resolvedView is the view that holds a query while it is resolved.
 const resolvedView = "pg_temp.holdfast_resolved"
-
-const localSettingsQuery = "SELECT count(pg_catalog.set_config(key, value, true)) FROM pg_catalog.json_each_text($1)"
 
 const typesQuery = `SELECT min(attrelid)::int8 AS oid,
 	json_agg(json_build_object('typename', format_type(atttypid, -1), 'isdomain', typtype = 'd') ORDER BY attnum) AS columns
@@ -55,33 +54,24 @@ func refusesQuery(e *pgconn.PgError) bool {
 // the owner of a declared view creates the view, and none of that role's settings or statements remains.
 func (d *Database) createResolved(ctx context.Context, query string, settings map[string]string) error {
 	begin := fmt.Sprintf("BEGIN READ WRITE; SET LOCAL jit = off; SET LOCAL standard_conforming_strings = on; SET LOCAL lock_timeout = '%s'; "+
-		"SET LOCAL statement_timeout = %d", d.lockTimeout, (2 * constantTimeout).Milliseconds())
-	if err := d.pg.Exec(ctx, begin).Close(); err != nil {
+		"SET LOCAL statement_timeout = %d; ", d.lockTimeout, (2 * constantTimeout).Milliseconds())
+	given, path, needsProxy := map[string]string{}, settings["search_path"], pgdeclare.NeedsProxy(d.pg, d.view.owner)
+	maps.Copy(given, settings)
+	if needsProxy || path == "" {
+		delete(given, "search_path")
+	}
+	if err := d.pg.Exec(ctx, begin+pgquery.SetLocal(given)).Close(); err != nil {
 		return err
 	}
-	given := map[string]string{}
-	for name, setting := range settings {
-		if name != "search_path" {
-			given[name] = setting
-		}
-	}
-	if _, err := pgquery.Ask(ctx, d.pg, localSettingsQuery, pgquery.JSON(given)); err != nil {
-		return err
-	}
-	create, path := "CREATE VIEW "+resolvedView+" AS "+query, settings["search_path"]
+	create := "CREATE VIEW " + resolvedView + " AS " + query
 	const reset = "SET LOCAL search_path = " + pgdeclare.SafePath + "; " + exactConstants
-	if pgdeclare.NeedsProxy(d.pg, d.view.owner) {
+	if needsProxy {
 		asOwner := pgdeclare.RunAs(d.view.owner, cmp.Or(path, pgdeclare.SafePath), create)
 		err := d.pg.Exec(ctx, asOwner+"; "+reset+"; "+pgdeclare.ForgetStatements).Close()
 		if err != nil && d.pg.Exec(ctx, "ROLLBACK; "+pgdeclare.ForgetStatements).Close() != nil {
 			pgquery.HangUp(d.pg)
 		}
 		return err
-	}
-	if path != "" {
-		if _, err := pgquery.Ask(ctx, d.pg, "SELECT pg_catalog.set_config('search_path', $1, true)", path); err != nil {
-			return err
-		}
 	}
 	if _, err := pgquery.Ask(ctx, d.pg, create); err != nil {
 		return err

@@ -25,10 +25,8 @@ WHERE t.oid = to_regclass($1)`
 
 // Statistics returns the statistics of a table or a materialized view. It reads none of its rows.
 func (d *Database) Statistics(ctx context.Context, name catalog.Name) (found catalog.Statistics, _ error) {
-	err := d.begin(ctx)
-	defer d.end(ctx)
-	if err == nil {
-		err = d.get(ctx, &found, statisticsQuery, postgres.QualifiedName(name.Schema, name.Name))
-	}
-	return found, d.explain(err)
+	err := d.inTransaction(ctx, "", func() error {
+		return d.get(ctx, &found, statisticsQuery, postgres.QualifiedName(name.Schema, name.Name))
+	})
+	return found, err
 }

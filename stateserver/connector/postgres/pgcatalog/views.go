@@ -7,6 +7,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
 )
@@ -41,16 +42,9 @@ FROM pg_class v JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind = 'm'`
 
 // MaterializedViews lists the materialized views that PostgreSQL itself keeps.
 func (d *Database) MaterializedViews(ctx context.Context) ([]MaterializedView, error) {
-	err := d.begin(ctx)
-	defer d.end(ctx)
-	if err == nil {
-		err = d.pg.Exec(ctx, "SET LOCAL search_path = ''").Close()
-	}
 	var found struct{ Views []MaterializedView }
-	if err == nil {
-		err = d.get(ctx, &found, materializedQuery)
-	}
-	return found.Views, d.explain(err)
+	err := d.inTransaction(ctx, "SET LOCAL search_path = ''", func() error { return d.get(ctx, &found, materializedQuery) })
+	return found.Views, err
 }
 
 // Findings says what adopting a materialized view would bring about.
@@ -61,7 +55,7 @@ type Findings struct {
 
 // Neighbours returns the warnings of the installation.
 func (d *Database) Neighbours(ctx context.Context) (warnings []string, _ error) {
-	err := d.asJob(ctx, func() (err error) {
+	err := d.inTransaction(ctx, asJob, func() (err error) {
 		warnings, err = pgdeclare.Neighbours(ctx, d.pg)
 		return err
 	})
@@ -71,7 +65,7 @@ func (d *Database) Neighbours(ctx context.Context) (warnings []string, _ error) 
 // Rehearse runs the checks of holdfast.adopt_view, and those of the job for a view's owner.
 func (d *Database) Rehearse(ctx context.Context, v MaterializedView) (f Findings, _ error) {
 	name := postgres.QualifiedName(v.Schema, v.Name)
-	err := d.asJob(ctx, func() (err error) {
+	err := d.inTransaction(ctx, asJob, func() (err error) {
 		if f.Warnings, err = pgdeclare.Effects(ctx, d.pg, v.ID); err != nil {
 			return err
 		}
@@ -90,25 +84,14 @@ func (d *Database) Rehearse(ctx context.Context, v MaterializedView) (f Findings
 	return f, err
 }
 
-// asJob calls `ask` in a transaction with the search path of the job.
-func (d *Database) asJob(ctx context.Context, ask func() error) error {
-	err := d.begin(ctx)
-	defer d.end(ctx)
-	if err == nil {
-		err = d.pg.Exec(ctx, "SET LOCAL search_path = "+pgdeclare.SafePath).Close()
-	}
-	if err == nil {
-		err = ask()
-	}
-	return d.explain(err)
-}
+// asJob gives a transaction the search path of the job.
+const asJob = "SET LOCAL search_path = " + pgdeclare.SafePath
 
 const rowsQuery = `SELECT sum(greatest(reltuples, 0))::int8 AS estimate FROM pg_class
 WHERE oid = to_regclass($1) AND relkind <> 'p' OR oid IN (SELECT relid FROM pg_partition_tree(to_regclass($1)) WHERE isleaf)`
 
 // Rows returns the server's estimate of a table's rows.
 func (d *Database) Rows(ctx context.Context, schema, name string) (int64, error) {
-	var found struct{ Estimate int64 }
-	err := d.get(ctx, &found, rowsQuery, postgres.QualifiedName(schema, name))
-	return found.Estimate, d.explain(err)
+	rows, err := pgquery.Value[int64](ctx, d.get, rowsQuery, postgres.QualifiedName(schema, name))
+	return rows, d.explain(err)
 }

@@ -122,8 +122,7 @@ func (a *adopted) rehearse(ctx context.Context, m pgcatalog.MaterializedView, v 
 
 // compile sets the mode and the reasons of a view. It returns no plan if the view is refused.
 func (a *adopted) compile(ctx context.Context, m pgcatalog.MaterializedView, v *View, mode string) (*planv1.Plan, error) {
-	request := plan.Request{Database: a.properties, Catalog: onlyDatabase{a}, Mode: mode}
-	p, err := plan.CompileStacked(ctx, request, a.withInputs(m, map[string]bool{}))
+	p, err := a.planIn(ctx, a, m, mode)
 	if refused, ok := errors.AsType[*refusal.Error](err); ok {
 		v.Mode = Refused
 		v.Reasons = []string{refused.Error()}
@@ -136,6 +135,12 @@ func (a *adopted) compile(ctx context.Context, m pgcatalog.MaterializedView, v *
 	v.Mode = planned.Mode()
 	v.Reasons = planned.Query.GetReasons()
 	return p, nil
+}
+
+// planIn plans a view as the database `db` would have it.
+func (a *adopted) planIn(ctx context.Context, db catalog.Database, m pgcatalog.MaterializedView, mode string) (*planv1.Plan, error) {
+	only := pgcatalog.Only{Served: db, NoFiles: errors.New("a view of a database cannot read files")}
+	return plan.CompileStacked(ctx, plan.Request{Database: a.properties, Catalog: only, Mode: mode}, a.withInputs(m, map[string]bool{}))
 }
 
 // withInputs returns the statement of a view, after those of the views of the same owner that it reads.
@@ -196,15 +201,4 @@ func (a *adopted) Table(ctx context.Context, schema, name string) (*catalog.Tabl
 		t.LacksIdentity = false // the table of an adopted view has REPLICA IDENTITY FULL
 	}
 	return t, nil
-}
-
-// onlyDatabase implements [catalog.Catalog].
-type onlyDatabase struct{ database catalog.Database }
-
-func (c onlyDatabase) Database(context.Context, map[string]string) (catalog.Database, error) {
-	return c.database, nil
-}
-
-func (onlyDatabase) FileColumns(context.Context, *planv1.Connector) ([]*planv1.Column, error) {
-	return nil, errors.New("a view of a database cannot read files")
 }

@@ -41,7 +41,7 @@ func expectModes(t *testing.T, login map[string]string, wanted map[string][]stri
 	defer db.Close()
 	for text, parts := range wanted {
 		var got string
-		script, err := plan.Compile(t.Context(), plan.Request{Text: text, Database: login, Catalog: onlyDatabase{db}})
+		script, err := plan.Compile(t.Context(), plan.Request{Text: text, Database: login, Catalog: pgcatalog.Only{Served: db}})
 		if refused, ok := errors.AsType[*refusal.Error](err); ok {
 			got = refused.Render(text)
 		} else {

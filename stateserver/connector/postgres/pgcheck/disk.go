@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/footprint"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -24,14 +25,8 @@ const mostBytes = 1 << 54
 
 // estimateDisk leaves a warning if it cannot get the statistics, since the rest of the report does not need them.
 func (a *adopted) estimateDisk(ctx context.Context) error {
-	var members []*member
-	var plans []*planv1.Plan
-	for _, m := range a.members {
-		if m.Mode != Refused {
-			members = append(members, m)
-			plans = append(plans, m.plan)
-		}
-	}
+	members := lists.Filter(a.members, func(m *member) bool { return m.Mode != Refused })
+	plans := lists.Map(members, func(m *member) *planv1.Plan { return m.plan })
 	if len(members) == 0 {
 		return nil
 	}
@@ -46,9 +41,7 @@ func (a *adopted) estimateDisk(ctx context.Context) error {
 		m.DiskBytes = new(uint64(min(estimate.Views[i], mostBytes)))
 		disk.TotalBytes += *m.DiskBytes
 	}
-	for _, name := range estimate.Unanalyzed {
-		disk.Unanalyzed = append(disk.Unanalyzed, name.Schema+"."+name.Name)
-	}
+	disk.Unanalyzed = lists.Map(estimate.Unanalyzed, func(name catalog.Name) string { return name.Schema + "." + name.Name })
 	a.report.Disk = disk
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
@@ -39,7 +40,8 @@ func (a *adopted) fit(ctx context.Context) error {
 		members = members[:jobspec.MaxTopics]
 	}
 	for {
-		job := a.jobOf(members)
+		additions := lists.Map(members, func(m *member) plan.Addition { return plan.Addition{Plan: m.plan, Build: &planv1.Build{}, Paged: true} })
+		job := plan.Graft(plan.NoViews(a.properties, true), additions...)
 		excess := excessOf(job)
 		largest := largestIncremental(members)
 		if excess == "" || largest == nil {
@@ -59,14 +61,6 @@ func (a *adopted) fit(ctx context.Context) error {
 		largest.plan = p
 		largest.Reasons = []string{excess}
 	}
-}
-
-func (a *adopted) jobOf(members []*member) *planv1.Plan {
-	var additions []plan.Addition
-	for _, m := range members {
-		additions = append(additions, plan.Addition{Plan: m.plan, Build: &planv1.Build{}, Paged: true})
-	}
-	return plan.Graft(plan.NoViews(a.properties, true), additions...)
 }
 
 // excessOf names a limit that a job exceeds, or returns an empty string.

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
-	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcatalog"
 )
@@ -37,8 +36,7 @@ func (a *adopted) warnOfRails(ctx context.Context, m pgcatalog.MaterializedView,
 	if v.Mode != bind.Incremental || own == railsStyle {
 		return nil
 	}
-	request := plan.Request{Database: a.properties, Catalog: onlyDatabase{inRails{a}}, Mode: bind.Incremental}
-	_, err := plan.CompileStacked(ctx, request, a.withInputs(m, map[string]bool{}))
+	_, err := a.planIn(ctx, inRails{a}, m, bind.Incremental)
 	if !errors.As(err, new(*refusal.Error)) {
 		return err
 	}

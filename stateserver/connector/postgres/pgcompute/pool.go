@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/sync/semaphore"
 
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -23,17 +24,16 @@ const (
 type Pool struct {
 	env     *connector.Env
 	timeout time.Duration
-	// `busy` has an element for each session in use.
-	busy chan struct{}
+	// `busy` counts the sessions in use.
+	busy *semaphore.Weighted
 	idle chan *Session
-	// `owned` has an element while a batch runs as the owner of its view. Such batches take turns, so that they need one connection.
-	owned chan struct{}
+	// `owned` is held while a batch runs as the owner of its view. Such batches take turns, so that they need one connection.
+	owned *semaphore.Weighted
 }
 
 // NewPool returns a pool that closes its connections when ctx ends. The caller must have authorized the plan's database and secrets.
 func NewPool(ctx context.Context, env *connector.Env, timeout time.Duration) *Pool {
-	p := &Pool{env: env, timeout: timeout, busy: make(chan struct{}, maxSessions), idle: make(chan *Session, maxSessions)}
-	p.owned = make(chan struct{}, 1)
+	p := &Pool{env: env, timeout: timeout, busy: semaphore.NewWeighted(maxSessions), idle: make(chan *Session, maxSessions), owned: semaphore.NewWeighted(1)}
 	context.AfterFunc(ctx, p.close)
 	return p
 }
@@ -41,19 +41,15 @@ func NewPool(ctx context.Context, env *connector.Env, timeout time.Duration) *Po
 // Compute is like [Session.Compute]. Its context must end no later than the pool's.
 func (p *Pool) Compute(ctx context.Context, b *catalog.Batch) (err error) {
 	if ownerOf(b) != "" {
-		select {
-		case p.owned <- struct{}{}:
-			defer func() { <-p.owned }()
-		case <-ctx.Done():
-			return ctx.Err()
+		if err := p.owned.Acquire(ctx, 1); err != nil {
+			return err
 		}
+		defer p.owned.Release(1)
 	}
-	select {
-	case p.busy <- struct{}{}:
-		defer func() { <-p.busy }()
-	case <-ctx.Done():
-		return ctx.Err()
+	if err := p.busy.Acquire(ctx, 1); err != nil {
+		return err
 	}
+	defer p.busy.Release(1)
 	s := &Session{Timeout: p.timeout}
 	select {
 	case s = <-p.idle:
@@ -80,9 +76,7 @@ func (p *Pool) connect(ctx context.Context, properties map[string]string) (*pgco
 }
 
 func (p *Pool) close() {
-	for range maxSessions {
-		p.busy <- struct{}{}
-	}
+	_ = p.busy.Acquire(context.Background(), maxSessions) // that context never ends
 	for len(p.idle) > 0 {
 		pgquery.HangUp((<-p.idle).Conn)
 	}

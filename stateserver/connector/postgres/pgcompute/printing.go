@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/lists"
 )
 
 // exactPrinting has the settings under which the server prints values as the nodes read them, and without losing digits.
@@ -24,10 +26,9 @@ func printedExactly(sql string, settings map[string]string) string {
 	if printsExactly(settings) {
 		return sql
 	}
-	var changes []string
-	for _, name := range slices.Sorted(maps.Keys(exactPrinting)) {
-		changes = append(changes, fmt.Sprintf("pg_catalog.set_config('%s', '%s', true)", name, exactPrinting[name]))
-	}
+	changes := lists.Join(slices.Sorted(maps.Keys(exactPrinting)), ", ", func(name string) string {
+		return fmt.Sprintf("pg_catalog.set_config('%s', '%s', true)", name, exactPrinting[name])
+	})
 	return fmt.Sprintf("WITH answers AS MATERIALIZED (%s) SELECT * FROM answers WHERE (SELECT pg_catalog.concat(pg_catalog.count(*), %s) FROM answers) IS NOT NULL",
-		sql, strings.Join(changes, ", "))
+		sql, changes)
 }

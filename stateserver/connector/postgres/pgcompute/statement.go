@@ -3,7 +3,6 @@
 package pgcompute
 
 import (
-	"encoding/binary"
 	"fmt"
 	"strings"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
 // Statement returns the query of a call. Its parameters are the number of rows, and then an array of texts for each argument.
@@ -47,24 +47,17 @@ func rowsFrom(lists []string, alias string, names []string) string {
 
 // parametersOf returns the binary parameters of a [Statement] for at least one row.
 func parametersOf(rows [][][]byte) [][]byte {
-	all := [][]byte{appendInts(nil, len(rows))}
+	all := [][]byte{pgquery.AppendInts(nil, len(rows))}
 	for i := range rows[0] {
-		array := appendInts(nil, 1, 1, pgtype.VarcharOID, len(rows), 1) // dimensions, has nulls, type, length, lower bound
+		array := pgquery.BeginArray(nil, pgtype.VarcharOID, len(rows))
 		for _, row := range rows {
 			length := len(row[i])
 			if row[i] == nil {
 				length = -1
 			}
-			array = append(appendInts(array, length), row[i]...)
+			array = append(pgquery.AppendInts(array, length), row[i]...)
 		}
 		all = append(all, array)
 	}
 	return all
-}
-
-func appendInts(dst []byte, all ...int) []byte {
-	for _, n := range all {
-		dst = binary.BigEndian.AppendUint32(dst, uint32(n))
-	}
-	return dst
 }

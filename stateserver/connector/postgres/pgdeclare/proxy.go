@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
@@ -62,11 +63,8 @@ func (p Proxy) Create() string {
 	if len(p.Parameters) > 0 {
 		using = "USING " + p.arguments()
 	}
-	var setup strings.Builder
-	for _, statement := range p.Setup {
-		setup.WriteString("EXECUTE " + pgquery.Literal(statement) + "; ")
-	}
-	body := fmt.Sprintf(queryBody, setup.String(), pgquery.Literal(p.SearchPath), pgquery.Literal(p.Query), using, cmp.Or(p.Conflict, "SELECT WHERE false"))
+	setup := lists.Join(p.Setup, "", func(statement string) string { return "EXECUTE " + pgquery.Literal(statement) + "; " })
+	body := fmt.Sprintf(queryBody, setup, pgquery.Literal(p.SearchPath), pgquery.Literal(p.Query), using, cmp.Or(p.Conflict, "SELECT WHERE false"))
 	return createProxy(p.Owner, fmt.Sprintf("(%s) RETURNS SETOF %s", strings.Join(p.Parameters, ", "), p.Returns), body)
 }
 
@@ -74,11 +72,7 @@ func (p Proxy) Create() string {
 func (p Proxy) Call() string { return "SELECT * FROM pg_temp.holdfast_proxy(" + p.arguments() + ")" }
 
 func (p Proxy) arguments() string {
-	var all []string
-	for i := range p.Parameters {
-		all = append(all, fmt.Sprint("$", i+1))
-	}
-	return strings.Join(all, ", ")
+	return strings.Join(pgquery.Numbered("$", 1, len(p.Parameters)), ", ")
 }
 
 // RunAs returns statements that run one statement as an owner. The transaction must then be rolled back, and until then it may

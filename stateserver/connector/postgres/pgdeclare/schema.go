@@ -14,6 +14,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 )
@@ -36,9 +37,7 @@ func Script() string {
 	for _, t := range pgsession.Served {
 		included = append(included, fmt.Sprintf("CREATE TABLE IF NOT EXISTS holdfast.%s (%s);", t.Name, t.Columns))
 	}
-	for _, topic := range topics {
-		included = append(included, file(topic))
-	}
+	included = append(included, lists.Map(topics, file)...)
 	script := strings.Replace(file("install"), "{topics}", strings.Join(included, "\n"), 1)
 	return strings.NewReplacer("{version}", fmt.Sprint(version), "{settings}", strings.Join(settingNames, ", "),
 		"{neighbours}", file("neighbours"), "{effects}", effectsQuery(), "{losses}", file("losses"), "{doubt}", file("doubt"),

@@ -2,6 +2,7 @@ package pgdeclare
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,11 +37,10 @@ type Status struct {
 // Report replaces all reports, and writes only the differences. It also drops the definitions of reported views whose tables are gone.
 // Its transaction commits asynchronously.
 func Report(ctx context.Context, pg *pgconn.PgConn, all []Status) error {
-	storable := make([]Status, len(all))
+	storable := slices.Clone(all)
 	for i, s := range all {
-		s.Error = strings.ReplaceAll(s.Error, "\x00", "?")
-		s.Reason = strings.ReplaceAll(s.Reason, "\x00", "?")
-		storable[i] = s
+		storable[i].Error = strings.ReplaceAll(s.Error, "\x00", "?")
+		storable[i].Reason = strings.ReplaceAll(s.Reason, "\x00", "?")
 	}
-	return pg.ExecParams(ctx, "SELECT holdfast.report($1::json)", pgquery.Parameters(pgquery.JSON(storable)), nil, nil, nil).Read().Err
+	return pg.ExecParams(ctx, "SELECT holdfast.report($1::json)", pgquery.Parameters(pgquery.JSONArray(storable)), nil, nil, nil).Read().Err
 }

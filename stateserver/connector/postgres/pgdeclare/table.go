@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
@@ -61,16 +62,13 @@ FROM (SELECT * FROM holdfast.links WHERE $1::jsonb ? id OFFSET 0) l WHERE owner 
 // Writing the table of another owner than the session's user closes the session's cursors and drops its temporary objects. Settings other
 // than search_path then last only to the end of the transaction, unless they were given at the login.
 func OpenTables(ctx context.Context, pg *pgconn.PgConn, all []*planv1.Declaration) ([]*Table, error) {
-	ids := map[string]bool{}
-	for _, d := range all {
-		ids[d.GetId()] = true
-	}
+	ids := lists.Map(all, (*planv1.Declaration).GetId)
 	var found map[string]struct {
 		OID                   uint32
 		Options, Owner, Token string
 		MayBePlain            bool
 	}
-	if err := pgquery.Get(ctx, pg, &found, tablesQuery, pgquery.JSON(ids)); err != nil {
+	if err := pgquery.Get(ctx, pg, &found, tablesQuery, pgquery.JSONArray(ids)); err != nil {
 		return nil, err
 	}
 	c := &commit{pg: pg}
@@ -183,11 +181,11 @@ func (t *Table) spill(ctx context.Context) error {
 
 // takeArrays returns the texts and the weights of the changes in memory as binary arrays, and forgets those changes.
 func (t *Table) takeArrays() [][]byte {
-	texts := appendInts(make([]byte, 0, t.size), 1, 0, pgtype.TextOID, len(t.weights), 1) // dimensions, has nulls, type, length, lower bound
-	weights := appendInts(nil, 1, 0, pgtype.Int8OID, len(t.weights), 1)
+	texts := pgquery.BeginArray(make([]byte, 0, t.size), pgtype.TextOID, len(t.weights))
+	weights := pgquery.BeginArray(nil, pgtype.Int8OID, len(t.weights))
 	for text, weight := range t.weights {
-		texts = append(appendInts(texts, len(text)), text...)
-		weights = binary.BigEndian.AppendUint64(appendInts(weights, 8), uint64(weight))
+		texts = append(pgquery.AppendInts(texts, len(text)), text...)
+		weights = binary.BigEndian.AppendUint64(pgquery.AppendInts(weights, 8), uint64(weight))
 	}
 	t.forget()
 	return [][]byte{texts, weights}
@@ -208,13 +206,6 @@ func (t *Table) discard(ctx context.Context) error {
 	t.stage = ""
 	t.stagedDeletes = false
 	return t.commit.pg.Exec(ctx, "DROP TABLE "+stage).Close()
-}
-
-func appendInts(dst []byte, all ...int) []byte {
-	for _, n := range all {
-		dst = binary.BigEndian.AppendUint32(dst, uint32(n))
-	}
-	return dst
 }
 
 // appendRow appends the text of a composite value.

@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -36,10 +37,7 @@ func (w *worker) fingerprints(ctx context.Context, results ...*result) ([]string
 	if err := w.connect(ctx); err != nil {
 		return nil, err
 	}
-	var all []objects
-	for _, r := range results {
-		all = append(all, r.objects)
-	}
+	all := lists.Map(results, func(r *result) objects { return r.objects })
 	text, err := ask(ctx, w.pg, fingerprintQuery, pgquery.JSON(all))
 	return strings.Fields(text), err
 }
@@ -78,10 +76,7 @@ func (w *worker) checkAssumptions(ctx context.Context, r *result) error {
 		}
 		r.fingerprint = found[0]
 		r.analyzedAt = time.Now()
-		r.objects = objects{Relations: a.Relations}
-		for _, f := range a.Functions {
-			r.objects.Functions = append(r.objects.Functions, f.OID)
-		}
+		r.objects = objects{a.Relations, lists.Map(a.Functions, func(f function) uint32 { return f.OID })}
 	}
 	return nil
 }

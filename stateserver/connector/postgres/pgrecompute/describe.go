@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -90,11 +89,7 @@ func analyze(ctx context.Context, pg *pgconn.PgConn, q Query, lockTimeout string
 		defer cancel()
 		_ = q.leave(ctx, pg, "ROLLBACK") // the next statement finds a broken connection
 	}()
-	err := begin(ctx, pg, q)
-	if err == nil {
-		_, err = ask(ctx, pg, "SELECT set_config('lock_timeout', $1, true), set_config('jit', 'off', true)", lockTimeout)
-	}
-	if err != nil {
+	if err := begin(ctx, pg, q, pgquery.SetLocal(map[string]string{"lock_timeout": lockTimeout, "jit": "off"})); err != nil {
 		return nil, refused(err, "", "")
 	}
 	oid, err := createView(ctx, pg, q)
@@ -129,13 +124,9 @@ func createView(ctx context.Context, pg *pgconn.PgConn, q Query) (string, error)
 		schema = "holdfast"
 	}
 	name := postgres.QualifiedName(schema, "holdfast_"+rand.Text())
-	var columns []string
-	for _, column := range q.Names {
-		columns = append(columns, pgquery.Quote(column))
-	}
 	head := "CREATE VIEW " + name + " AS "
-	if len(columns) > 0 {
-		head = fmt.Sprintf("CREATE VIEW %s (%s) AS ", name, strings.Join(columns, ", "))
+	if len(q.Names) > 0 {
+		head = fmt.Sprintf("CREATE VIEW %s (%s) AS ", name, pgquery.List(q.Names, "%s"))
 	}
 	if err := each(ctx, pg, head+q.Text); err != nil {
 		return "", refused(err, head, q.Text)

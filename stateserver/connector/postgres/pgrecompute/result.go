@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -54,15 +55,11 @@ func newResult(plan *planv1.Source, index int, memory *budget.Buffer) *result {
 	q := all.Queries[place]
 	r := &result{index: index, relation: plan.Relations[index], periodic: q.Periodic != "", memory: memory}
 	r.query = Query{catalog.Query{Text: q.Text, Settings: all.Settings}, q.Declaration.GetOwner()}
-	for _, c := range r.columns() {
-		r.query.Names = append(r.query.Names, c.Name)
-	}
-	for _, i := range q.Definitions {
-		r.query.Setup = append(r.query.Setup, all.Definitions[i])
-	}
-	for _, i := range q.Inputs {
-		r.watched = append(r.watched, catalog.Name{Schema: all.Watched[i].Schema, Name: all.Watched[i].Name})
-	}
+	r.query.Names = lists.Map(r.columns(), (*planv1.Column).GetName)
+	r.query.Setup = lists.Map(q.Definitions, func(i uint32) string { return all.Definitions[i] })
+	r.watched = lists.Map(q.Inputs, func(i uint32) catalog.Name {
+		return catalog.Name{Schema: all.Watched[i].Schema, Name: all.Watched[i].Name}
+	})
 	return r
 }
 

@@ -4,10 +4,12 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
@@ -25,12 +27,10 @@ func ask(ctx context.Context, pg *pgconn.PgConn, sql string, args ...string) (st
 
 // each runs statements one by one, so the server refuses a text that has several.
 func each(ctx context.Context, pg *pgconn.PgConn, statements ...string) error {
-	for _, sql := range statements {
-		if _, err := ask(ctx, pg, sql); err != nil {
-			return err
-		}
-	}
-	return nil
+	return lists.Each(statements, func(sql string) error {
+		_, err := ask(ctx, pg, sql)
+		return err
+	})
 }
 
 // Query is a query with the role that runs it.
@@ -40,20 +40,15 @@ type Query struct {
 	Owner string
 }
 
-// begin starts a transaction with the settings and the temporary objects of a query. A declared view gets its search path only from `enter`.
-func begin(ctx context.Context, pg *pgconn.PgConn, q Query) error {
-	if err := each(ctx, pg, "BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE"); err != nil {
-		return err
-	}
+// begin starts a transaction with the settings and the temporary objects of a query, and runs further statements in it. A declared view
+// gets its search path only from `enter`.
+func begin(ctx context.Context, pg *pgconn.PgConn, q Query, further ...string) error {
 	settings := map[string]string{"row_security": "on"}
 	maps.Copy(settings, q.Settings)
 	if q.Owner != "" {
 		settings["search_path"] = pgdeclare.SafePath
 	}
-	if _, err := ask(ctx, pg, "SELECT set_config(key, value, true) FROM pg_catalog.json_each_text($1)", pgquery.JSON(settings)); err != nil {
-		return err
-	}
-	return each(ctx, pg, q.Setup...)
+	return each(ctx, pg, slices.Concat([]string{"BEGIN ISOLATION LEVEL REPEATABLE READ READ WRITE", pgquery.SetLocal(settings)}, q.Setup, further)...)
 }
 
 // handOver gives the temporary views to a role, so that they show only what that role may read.
@@ -71,9 +66,7 @@ func (q Query) enter(ctx context.Context, pg *pgconn.PgConn, p pgdeclare.Proxy) 
 		return p.Call(), each(ctx, pg, p.Create(), readOnly)
 	}
 	if q.Owner != "" {
-		if _, err := ask(ctx, pg, "SELECT set_config('search_path', $1, true)", p.SearchPath); err != nil {
-			return "", err
-		}
+		return p.Query, each(ctx, pg, pgquery.SetLocal(map[string]string{"search_path": p.SearchPath}), readOnly)
 	}
 	return p.Query, each(ctx, pg, readOnly)
 }

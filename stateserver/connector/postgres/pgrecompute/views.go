@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
@@ -124,22 +125,20 @@ func (v *Views) Describe(all []Status, outdated map[int]string) {
 }
 
 // statuses returns the status of each view. A page ends during a computation only if it has a part of its differences.
-func (s *schedule) statuses() (all []Status) {
+func (s *schedule) statuses() []Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, v := range s.views {
+	return lists.Map(s.views, func(v *view) Status {
 		switch {
 		case v.outdated != "":
-			all = append(all, Status{Hold: v.outdated})
+			return Status{Hold: v.outdated}
 		case v.failure != "":
-			all = append(all, Status{Hold: cause.Of(cause.FailingQuery, v.failure).Encode()})
+			return Status{Hold: cause.Of(cause.FailingQuery, v.failure).Encode()}
 		case v.position == 0 || v == s.running:
-			all = append(all, Status{Hold: cmp.Or(s.obstacle, s.hold, "the database is computing "+v.name)})
-		default:
-			all = append(all, Status{Position: v.position.String(), last: v.last})
+			return Status{Hold: cmp.Or(s.obstacle, s.hold, "the database is computing "+v.name)}
 		}
-	}
-	return all
+		return Status{Position: v.position.String(), last: v.last}
+	})
 }
 
 // sendStatuses is like `send` for a separate source.

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -47,9 +48,7 @@ type worker struct {
 // run returns when ctx ends, or with an error that must stop the job.
 func (w *worker) run(ctx context.Context) error {
 	defer w.disconnect()
-	for _, v := range w.schedule.views {
-		w.results = append(w.results, newResult(w.Plan, v.relation, budget.NewBuffer(ctx)))
-	}
+	w.results = lists.Map(w.schedule.views, func(v *view) *result { return newResult(w.Plan, v.relation, budget.NewBuffer(ctx)) })
 	for {
 		w.checkCatalog(ctx)
 		if err := w.send(ctx, w.schedule.status(time.Now())); err != nil {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -71,10 +72,7 @@ func (c *Comparison) step(ctx context.Context, v View, work func(context.Context
 }
 
 func (c *Comparison) compare(ctx context.Context, v View, t tolerance) (*holdfastv1.VerifiedView, error) {
-	report := &holdfastv1.VerifiedView{}
-	for _, column := range v.Columns {
-		report.Columns = append(report.Columns, column.Name)
-	}
+	report := &holdfastv1.VerifiedView{Columns: v.names()}
 	return report, c.step(ctx, v, func(ctx context.Context) error {
 		answer, err := v.prepare(ctx, c.tables, v.Setup, v.sorted(v.Query, t))
 		if err != nil {
@@ -120,11 +118,11 @@ var binary = []int16{1}
 
 // `stored` returns the query for the rows of the view's table.
 func (v View) stored() string {
-	var names []string
-	for _, column := range v.Columns {
-		names = append(names, pgquery.Quote(column.Name))
-	}
-	return fmt.Sprintf("SELECT %s FROM %s", strings.Join(names, ", "), postgres.QualifiedName(v.Schema, v.Name))
+	return fmt.Sprintf("SELECT %s FROM %s", pgquery.List(v.names(), "%s"), postgres.QualifiedName(v.Schema, v.Name))
+}
+
+func (v View) names() []string {
+	return lists.Map(v.Columns, (*planv1.Column).GetName)
 }
 
 // prepare returns the statement that runs a query for a bytea, read-only, as the view's owner and under its settings.
@@ -133,14 +131,14 @@ func (v View) prepare(ctx context.Context, pg *pgconn.PgConn, setup []string, qu
 	settings := maps.Clone(v.settings)
 	path, hasPath := settings["search_path"]
 	delete(settings, "search_path")
-	steps := []string{"SELECT set_config(key, value, true) FROM json_each_text(" + pgquery.Literal(pgquery.JSON(settings)) + ")"}
+	steps := []string{pgquery.SetLocal(settings)}
 	switch {
 	case pgdeclare.NeedsProxy(pg, v.owner):
 		p := pgdeclare.Proxy{Owner: v.owner, SearchPath: path, Setup: setup, Query: query, Returns: "bytea", Conflict: rewrittenQuery}
 		steps = append(steps, p.Create())
 		query = p.Call()
 	case hasPath:
-		steps = slices.Concat(steps, setup, []string{"SELECT set_config('search_path', " + pgquery.Literal(path) + ", true)", readOnly})
+		steps = slices.Concat(steps, setup, []string{pgquery.SetLocal(map[string]string{"search_path": path}), readOnly})
 	default:
 		steps = append(slices.Clone(setup), readOnly)
 	}

@@ -103,12 +103,10 @@ func (t *trial) inspect(ctx context.Context) (obstacle string, _ error) {
 	}
 	v := &t.view
 	v.Result = &planv1.Result{Schema: d.Schema, Name: d.Name}
-	var names []string
 	for _, c := range s.Columns {
-		names = append(names, c.Name)
 		v.Columns = append(v.Columns, &planv1.Column{Name: c.Name, Type: &planv1.Type{Kind: kinds[c.Type]}})
 	}
-	t.numbered, s.Text = numberings(s.Text, names)
+	t.numbered, s.Text = numberings(s.Text, v.names())
 	t.freedoms = freedomsOf(s.Text)
 	t.ties = t.ties || s.Aggregates
 	t.floats = t.floats && slices.ContainsFunc(v.Columns, isFloat)

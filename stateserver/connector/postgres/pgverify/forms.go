@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
 
 // A tolerance says which differences between two values do not count.
@@ -49,20 +52,17 @@ func (v View) formOf(column int, t tolerance) string {
 
 // textOfRow returns an expression over the columns of `from`.
 func (v View) textOfRow(t tolerance) string {
-	var values []string
-	for i := range v.Columns {
-		values = append(values, v.formOf(i, t))
-	}
-	return "ROW(" + strings.Join(values, ", ") + ")::text"
+	return "ROW(" + strings.Join(v.forms(t), ", ") + ")::text"
+}
+
+// `forms` returns the result of formOf for each column.
+func (v View) forms(t tolerance) []string {
+	return lists.Map(logical.Range(len(v.Columns)), func(i int) string { return v.formOf(i, t) })
 }
 
 // `from` returns a FROM clause that runs a query once, and gives its columns the names of formOf.
 func (v View) from(query string) string {
-	var names []string
-	for i := range v.Columns {
-		names = append(names, fmt.Sprint("c", i))
-	}
-	return fmt.Sprintf("FROM (SELECT * FROM (%s) q (%s) OFFSET 0) q", query, strings.Join(names, ", "))
+	return fmt.Sprintf("FROM (SELECT * FROM (%s) q (%s) OFFSET 0) q", query, strings.Join(pgquery.Numbered("c", 0, len(v.Columns)), ", "))
 }
 
 // sorted returns a query for one bytea for each row, in the order of their bytes. So the database sorts, and no row needs much memory here.
@@ -97,10 +97,7 @@ type digest struct {
 // digested returns a query for one bytea with a digest as JSON. The tolerance applies only to its Columns.
 func (v View) digested(query string, t tolerance) string {
 	const sum = "sum(hashtextextended(%s, 0))::text"
-	var columns []string
-	for i := range v.Columns {
-		columns = append(columns, fmt.Sprintf(sum, "ROW("+v.formOf(i, t)+")::text"))
-	}
+	columns := lists.Join(v.forms(t), ", ", func(form string) string { return fmt.Sprintf(sum, "ROW("+form+")::text") })
 	return fmt.Sprintf("SELECT textsend(json_build_object('rows', count(*), 'whole', %s, 'columns', ARRAY[%s])::text) %s",
-		fmt.Sprintf(sum, v.textOfRow(tolerance{})), strings.Join(columns, ", "), v.from(query))
+		fmt.Sprintf(sum, v.textOfRow(tolerance{})), columns, v.from(query))
 }

@@ -21,14 +21,14 @@ var (
 	sums   = regexp.MustCompile(`(?i)\b(sum|avg|corr|variance|stddev\w*|var_\w+|covar_\w+|regr_\w+)\s*\(`)
 	ties   = regexp.MustCompile(`(?i)\b(LIMIT|OFFSET|FETCH)\s|\bDISTINCT\s+ON\b|\bROWS\s+(BETWEEN|UNBOUNDED|\d)|` +
 		`\b(row_number|ntile|lag|lead|first_value|last_value|nth_value|any_value)\s*\(|\)\s*\[`)
-	lists = regexp.MustCompile(`(?i)\b(array|(array|string|jsonb?|jsonb?_object)_agg\w*|xmlagg|json_(array|object)agg)\s*\(`)
-	order = regexp.MustCompile(`(?i)\bORDER\s+BY\b`)
+	collects = regexp.MustCompile(`(?i)\b(array|(array|string|jsonb?|jsonb?_object)_agg\w*|xmlagg|json_(array|object)agg)\s*\(`)
+	order    = regexp.MustCompile(`(?i)\bORDER\s+BY\b`)
 )
 
 // freedomsOf takes the texts of all views and functions that a query uses.
 func freedomsOf(sql string) freedoms {
 	f := freedoms{clock: pgquery.ReadsClock(sql), chance: chance.MatchString(sql), floats: sums.MatchString(sql), ties: ties.MatchString(sql)}
-	for _, call := range lists.FindAllStringIndex(sql, -1) {
+	for _, call := range collects.FindAllStringIndex(sql, -1) {
 		f.lists = true
 		f.unorderedLists = f.unorderedLists || !order.MatchString(arguments(sql[call[1]:]))
 	}

@@ -4,10 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
@@ -110,13 +111,7 @@ func (t *trial) doubt(report *holdfastv1.VerifiedView) {
 }
 
 func (t *trial) namesOf(columns map[int]bool) string {
-	var names []string
-	for i, c := range t.view.Columns {
-		if columns[i] {
-			names = append(names, c.Name)
-		}
-	}
-	return strings.Join(names, ", ")
+	return lists.Join(slices.Sorted(maps.Keys(columns)), ", ", func(i int) string { return t.view.Columns[i].Name })
 }
 
 // betweenRuns judges a view whose rows belong to an unknown moment. The first round does not wait, so it can only find the view right.
