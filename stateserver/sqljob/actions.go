@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -160,12 +161,13 @@ func (r *revision) add(ctx context.Context, order supervisor.Order) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, repairLimit)
 	defer cancel()
-	w := r.wanted[slices.IndexFunc(r.wanted, func(w pgdeclare.View) bool { return w.ID == order.View.ID })]
+	w := lists.Find(r.wanted, func(w pgdeclare.View) bool { return w.ID == order.View.ID })
 	w.Mode = r.modeOf(w)
 	if order.Excess.IsSet() {
 		w.Mode = bind.Recomputed
 	}
-	a, err := r.origin.plan(ctx, w, r.plans())
+	beside := lists.Map(r.additions, func(a addition) *planv1.Plan { return a.Plan })
+	a, err := r.origin.plan(ctx, w, slices.Insert(beside, 0, r.base))
 	if err != nil {
 		r.failures[order.View] = causeOf(err)
 		return
@@ -178,22 +180,11 @@ func (r *revision) add(ctx context.Context, order supervisor.Order) {
 	r.additions = append(r.additions, addition{a, order, w.Mode})
 }
 
-func (r *revision) plans() []*planv1.Plan {
-	all := []*planv1.Plan{r.base}
-	for _, a := range r.additions {
-		all = append(all, a.Plan)
-	}
-	return all
-}
-
 // withinLimits returns the new plan. While that is too large, its largest new view is recomputed or refused.
 // Recomputing does not lower the number of views, so the last ones beyond that limit are refused first.
 func (r *revision) withinLimits(ctx context.Context) *stored {
 	for {
-		var additions []plan.Addition
-		for _, a := range r.additions {
-			additions = append(additions, a.Addition)
-		}
+		additions := lists.Map(r.additions, func(a addition) plan.Addition { return a.Addition })
 		next := &stored{plan: plan.Prune(plan.Graft(r.base, additions...), r.Ended), script: r.plan.script}
 		if err := checkResultCounts(next, "drop another view, or maintain this one with a script of its own"); err != nil && len(r.additions) > 0 {
 			r.failures[r.takeLast().order.View] = causeOf(err)

@@ -32,7 +32,7 @@ func readsRecords(o *planv1.Operator) bool {
 
 // apply takes the plan of each result of a script, and those that may have changed. It returns the ones that need a new build.
 func (a *amendments) apply(ctx context.Context, views, suspects []*stored) (unbuilt []*stored, _ error) {
-	if len(a.base.operators(readsRecords)) == 0 {
+	if !a.base.has(readsRecords) {
 		return suspects, nil
 	}
 	a.closest = closestPlans(ctx, a.planRequest(a.request), a.base, views)
@@ -66,7 +66,7 @@ func (a *amendments) keep(one *stored, isSame bool) bool {
 // amend reports false if a result is new, or can be built again.
 func (a *amendments) amend(ctx context.Context, one *stored) (bool, error) {
 	r := one.results()[0]
-	if a.base.newest(r) == nil || len(one.operators(readsRecords)) == 0 || a.request.GetAcceptLoss() {
+	if a.base.newest(r) == nil || !one.has(readsRecords) || a.request.GetAcceptLoss() {
 		return false, nil
 	}
 	consents, because := a.request.GetSettings()[keepHistoryKey] == "true", ""

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -21,15 +22,7 @@ import (
 
 // buildGate returns the gate whose results have builds, or nil. `s` may be nil.
 func (s *stored) buildGate() *planv1.Operator {
-	if s == nil {
-		return nil
-	}
-	for _, o := range slices.Backward(s.plan.GetOperators()) {
-		if o.GetGate().GetSeries() != "" {
-			return o
-		}
-	}
-	return nil
+	return lists.Last(s.operators(func(o *planv1.Operator) bool { return o.GetGate().GetSeries() != "" }))
 }
 
 func (s *stored) independent() bool { return s.buildGate().GetGate().GetIndependent() }
@@ -63,11 +56,7 @@ func (x *submission) planIndependent(ctx context.Context, next *stored, given jo
 		return fmt.Errorf("with %s, all results must be materialized views", independentKey)
 	}
 	views, err := x.planEach(ctx, x.request, false)
-	var additions []plan.Addition
-	for _, one := range views {
-		additions = append(additions, plan.Addition{Plan: one.plan, Build: &planv1.Build{}, Paged: hasPages(x.node)})
-	}
-	next.plan = plan.Graft(plan.NoViews(x.request.GetDatabase(), false), additions...)
+	next.plan = x.graft(plan.NoViews(x.request.GetDatabase(), false), views)
 	if err = cmp.Or(err, x.checkVersion(next.plan)); err == nil && next.script.Text == "" {
 		return fmt.Errorf("with %s, the job must store its script, but this one is too long or has a secret", independentKey)
 	}

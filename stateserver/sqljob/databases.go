@@ -70,10 +70,7 @@ func (x *submission) checkDatabases(ctx context.Context, next *stored) error {
 
 // movesSlot reports whether a new plan would use the name of one of the current job's slots in another database.
 func (x *submission) movesSlot(ctx context.Context, next *stored) bool {
-	for _, old := range x.before.operators(readsDatabase) {
-		if slices.ContainsFunc(next.operators(readsDatabase), func(o *planv1.Operator) bool { return o.Uid == old.Uid && !x.succeeds(ctx, o, old) }) {
-			return true
-		}
-	}
-	return false
+	return x.before.has(func(old *planv1.Operator) bool {
+		return readsDatabase(old) && next.has(func(o *planv1.Operator) bool { return readsDatabase(o) && o.Uid == old.Uid && !x.succeeds(ctx, o, old) })
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -128,12 +129,7 @@ func (d *declared) digest() string {
 
 // operator returns the job's operator with a uid, or nil.
 func (x *expansion) operator(uid string) *holdfastv1.Operator {
-	for _, o := range x.program.Spec.Operators {
-		if o.Uid == uid {
-			return o
-		}
-	}
-	return nil
+	return lists.Find(x.program.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Uid == uid })
 }
 
 func (x *expansion) takersOf(from *holdfastv1.Operator) (takers []*holdfastv1.Operator) {

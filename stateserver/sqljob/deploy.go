@@ -29,11 +29,10 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 	if err := x.checkSuccession(ctx, next, earlier); err != nil {
 		return err
 	}
-	request, err := x.requestFor(ctx, next)
+	request, err := x.requestFor(ctx, next, earlier)
 	if err != nil {
 		return err
 	}
-	x.continueBuilds(request, next, earlier)
 	if err := cmp.Or(x.node.Planned().Check(ctx, request.Spec, next != earlier), x.checkAdditions(ctx)); err != nil {
 		return err
 	}
@@ -50,7 +49,6 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 	if err != nil {
 		return err
 	}
-	request.Fresh = earlier == nil && x.current != nil
 	if err := x.start(ctx, next, request); err != nil {
 		return err
 	}
@@ -134,8 +132,7 @@ func (x *submission) prepareSources(ctx context.Context, next *stored) error {
 
 // sourceSpec returns the specification with which a job opens a source.
 func sourceSpec(node Node, job string, o *planv1.Operator) (connector.Spec, error) {
-	c, owner := connectorOf(o), connector.Owner{ClusterID: node.Link().ClusterID(), JobName: job, OperatorUID: o.Uid}
-	return connector.ForSource(connector.Spec{Connector: c.Name, Topics: c.Topics, Properties: withEdition(c.Properties), Owner: owner, SQL: o})
+	return connector.ForSource(specOf(o, connector.Spec{Owner: connector.Owner{ClusterID: node.Link().ClusterID(), JobName: job}}))
 }
 
 // start proposes the job. A rebuild takes the current job over, where that is possible.

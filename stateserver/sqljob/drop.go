@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -49,7 +50,10 @@ func (x *submission) abandon(ctx context.Context, d *holdfastv1.JobDescription) 
 func (x *submission) awaitSlots(ctx context.Context, name string) error {
 	waiting, cancel := context.WithTimeout(ctx, releaseWait)
 	defer cancel()
-	for x.holdsSlots(name) {
+	holdsSlots := func(view *coordinator.View) bool {
+		return slices.ContainsFunc(view.SlotHolders(), func(h coordinator.SlotHolder) bool { return h.JobName == name })
+	}
+	for fromView(x.node, holdsSlots) {
 		if backoff.Sleep(waiting, 50*time.Millisecond) != nil {
 			x.warnf("the replication slot of the job %s is not dropped yet; the leader keeps trying", name)
 			break
@@ -73,15 +77,8 @@ func (x *submission) remove(ctx context.Context) error {
 	if err := x.abandon(ctx, x.current); err != nil {
 		return err
 	}
-	old, _ := readStored(x.current.GetSpec().GetOperators()) // a job with a damaged plan can be removed too
-	x.leave(ctx, old)
+	x.leave(ctx, x.found)
 	return nil
-}
-
-func (x *submission) holdsSlots(name string) bool {
-	return fromView(x.node, func(view *coordinator.View) bool {
-		return slices.ContainsFunc(view.SlotHolders(), func(h coordinator.SlotHolder) bool { return h.JobName == name })
-	})
 }
 
 // drop drops the tables of some views. It ends their jobs only once the database has agreed, and commits after that (rule Q34).
@@ -109,14 +106,13 @@ func (x *submission) drop(ctx context.Context, views []plan.Drop) error {
 	if err := registry.BeginDrop(ctx); err != nil {
 		return err
 	}
-	for _, d := range ending {
-		if err := x.node.Planned().Abandon(ctx, d.GetSummary()); err != nil {
-			return err
-		}
+	jobs := lists.Map(ending, (*holdfastv1.JobDescription).GetSummary)
+	if err := lists.Each(jobs, func(j *holdfastv1.JobSummary) error { return x.node.Planned().Abandon(ctx, j) }); err != nil {
+		return err
 	}
 	slots, err := registry.Commit(ctx)
-	for i := 0; err == nil && i < len(ending); i++ {
-		err = x.awaitSlots(ctx, ending[i].GetSummary().GetName())
+	if err == nil {
+		err = lists.Each(jobs, func(j *holdfastv1.JobSummary) error { return x.awaitSlots(ctx, j.GetName()) })
 	}
 	if len(slots) < len(absent) {
 		x.warnf("the job %s is not here. If it exists elsewhere, use --remove there, or its replication slot stays", strings.Join(absent, ", "))

@@ -3,7 +3,6 @@ package sqljob
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
@@ -71,7 +70,7 @@ func (s *stored) forms() string {
 	switch {
 	case s.hasFormerEdition():
 		return forms040
-	case len(s.operators(hasForms)) > 0:
+	case s.has(hasForms):
 		return forms050
 	}
 	return ""
@@ -79,9 +78,7 @@ func (s *stored) forms() string {
 
 // hasFormerEdition reports whether a plan, which may be nil, has a topic or files with the defaults of release 0.4.0.
 func (s *stored) hasFormerEdition() bool {
-	return s != nil && slices.ContainsFunc(s.plan.GetOperators(), func(o *planv1.Operator) bool {
-		return hasForms(o) && connectorOf(o).GetEdition() == 0
-	})
+	return s.has(func(o *planv1.Operator) bool { return hasForms(o) && connectorOf(o).GetEdition() == 0 })
 }
 
 func hasForms(o *planv1.Operator) bool {

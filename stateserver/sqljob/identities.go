@@ -3,8 +3,8 @@ package sqljob
 import (
 	"context"
 	"fmt"
-	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
@@ -16,37 +16,28 @@ func (x *submission) setIdentities(ctx context.Context, p *planv1.Plan) error {
 		if source.GetEncoding() != planv1.Encoding_ENCODING_TUPLES || source.GetBounded() {
 			continue
 		}
-		keyless := slices.DeleteFunc(slices.Clone(source.Relations), func(r *planv1.Relation) bool { return len(r.Key) > 0 || r.InsertsOnly || !r.Changes })
-		if err := x.setIdentitiesIn(ctx, source.GetConnector().GetProperties(), keyless); err != nil {
+		keyless := lists.Filter(source.Relations, func(r *planv1.Relation) bool { return len(r.Key) == 0 && !r.InsertsOnly && r.Changes })
+		if err := lists.Each(keyless, func(r *planv1.Relation) error { return x.setIdentity(ctx, source.GetConnector().GetProperties(), r) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (x *submission) setIdentitiesIn(ctx context.Context, login map[string]string, tables []*planv1.Relation) error {
-	if len(tables) == 0 {
-		return nil
-	}
+func (x *submission) setIdentity(ctx context.Context, login map[string]string, r *planv1.Relation) error {
 	db, err := x.catalog.open(ctx, login, false)
 	if err != nil {
 		return err
 	}
-	for _, r := range tables {
-		t, err := db.Table(ctx, r.Schema, r.Name)
-		if err != nil {
-			return err
-		}
-		if t == nil || !t.MayGetIdentity {
-			continue
-		}
-		if err := x.catalog.authorize(ctx, login, []connector.Place{{URL: db.Place(), Write: true}}); err != nil {
-			return err
-		}
-		if err := db.SetFullIdentity(ctx, r.Schema, r.Name); err != nil {
-			return fmt.Errorf("the table %q has no primary key, and could not get REPLICA IDENTITY FULL: %w; try again, or add a key", r.Name, err)
-		}
-		x.warnf("the table %q has no primary key, so it now has REPLICA IDENTITY FULL: its updates and deletes log the old row", r.Name)
+	if t, err := db.Table(ctx, r.Schema, r.Name); t == nil || !t.MayGetIdentity {
+		return err
 	}
+	if err := x.catalog.authorize(ctx, login, []connector.Place{{URL: db.Place(), Write: true}}); err != nil {
+		return err
+	}
+	if err := db.SetFullIdentity(ctx, r.Schema, r.Name); err != nil {
+		return fmt.Errorf("the table %q has no primary key, and could not get REPLICA IDENTITY FULL: %w; try again, or add a key", r.Name, err)
+	}
+	x.warnf("the table %q has no primary key, so it now has REPLICA IDENTITY FULL: its updates and deletes log the old row", r.Name)
 	return nil
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/backoff"
-	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -179,5 +179,5 @@ func (k *keeper) step(ctx context.Context, d *holdfastv1.JobDescription, visits 
 		k.attendAll(ctx, d)
 	}
 	seen := k.observe(ctx, d)
-	return supervisor.Step(k.memory, logical.Map(k.wanted, k.wantedView), seen, time.Now())
+	return supervisor.Step(k.memory, lists.Map(k.wanted, k.wantedView), seen, time.Now())
 }

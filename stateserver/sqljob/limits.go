@@ -8,9 +8,11 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
 	"github.com/holdfast-io/holdfast/stateserver/link"
@@ -57,15 +59,9 @@ func graphOf(spec *holdfastv1.JobSpec, s *stored, parallelism, version uint32) (
 
 // mayFillJob reports whether a number of views like the planned ones would take more than half of the states that a job may have.
 func mayFillJob(planned []addition, views int) bool {
-	states := 0
-	for _, a := range planned {
-		for _, o := range a.Plan.GetOperators() {
-			if o.GetGate() == nil { // the views share it
-				states += relational.CountStates(o)
-			}
-		}
-	}
-	return 2*states*views > coordinator.MaxSQLStates*len(planned)
+	operators := lists.FlatMap(planned, func(a addition) []*planv1.Operator { return a.Plan.GetOperators() })
+	own := lists.Filter(operators, func(o *planv1.Operator) bool { return o.GetGate() == nil }) // the views share their gate
+	return 2*relational.CountStates(own...)*views > coordinator.MaxSQLStates*len(planned)
 }
 
 func checkTableCounts(s *stored, large bool, hint string) (err error) {

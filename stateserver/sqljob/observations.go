@@ -7,14 +7,14 @@ import (
 	"strings"
 	"time"
 
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
@@ -39,7 +39,7 @@ func (k *keeper) observe(ctx context.Context, d *holdfastv1.JobDescription) supe
 	if k.findings.Rival != nil {
 		seen.Rival = cause.Of(cause.Ended, k.findings.Rival.Error())
 	}
-	seen.MayRepair = k.unheard == nil && !k.findings.Restoring && k.findings.Rival == nil && len(k.plan.operators(usesDatabase)) > 0 &&
+	seen.MayRepair = k.unheard == nil && !k.findings.Restoring && k.findings.Rival == nil && k.plan.has(usesDatabase) &&
 		feature.SQLRebuilds.EnabledAt(k.node.Link().ClusterVersion())
 	k.observeBuilds(ctx, d, &seen)
 	k.origin.observe(&seen)
@@ -114,25 +114,21 @@ func (k *keeper) impediment(d *holdfastv1.JobDescription) cause.Cause {
 	return cmp.Or(cause.OfHold(heldOutput(d)), cause.Of(cause.Waiting, d.GetSummary().GetCheckpointsHeld()))
 }
 
-func heldOutput(d *holdfastv1.JobDescription) (held *holdfastv1.HeldOutput) {
-	for _, t := range d.GetTotals() {
-		held = cmp.Or(held, t.GetHeld())
-	}
-	return held
+func heldOutput(d *holdfastv1.JobDescription) *holdfastv1.HeldOutput {
+	return cmp.Or(lists.Map(d.GetTotals(), (*holdfastv1.OperatorTotals).GetHeld)...)
 }
 
 // writingSinks returns the sinks whose databases have yet to get some output.
 func writingSinks(d *holdfastv1.JobDescription) []*holdfastv1.SinkDescription {
-	return slices.DeleteFunc(slices.Clone(d.GetSinks()), func(k *holdfastv1.SinkDescription) bool { return k.GetConnector() != "postgres" || k.GetUnits() == 0 })
+	return lists.Filter(d.GetSinks(), func(k *holdfastv1.SinkDescription) bool { return k.GetConnector() == "postgres" && k.GetUnits() > 0 })
 }
 
 // lateView says why a recomputed view is late, or returns "".
 func lateView(d *holdfastv1.JobDescription, s *stored) string {
 	for _, source := range jobview.Sources(d) {
-		recomputes := func(o *planv1.Operator) bool {
+		if s.has(func(o *planv1.Operator) bool {
 			return o.Uid == source.OperatorUID && o.GetSource().GetRecomputation() != nil
-		}
-		if slices.ContainsFunc(s.plan.GetOperators(), recomputes) {
+		}) {
 			return source.Activity
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -87,13 +88,8 @@ func sourceOfView(parts []*planv1.Operator, gate *planv1.Operator, r *planv1.Res
 
 // aggregatesOf returns the aggregates of a grouping or a window.
 func aggregatesOf(o *planv1.Operator) []*planv1.AggregateCall {
-	all := slices.Clone(o.GetAggregate().GetCalls())
-	for _, c := range o.GetWindow().GetCalls() {
-		if c.Aggregate != nil {
-			all = append(all, c.Aggregate)
-		}
-	}
-	return all
+	all := slices.Concat(o.GetAggregate().GetCalls(), lists.Map(o.GetWindow().GetCalls(), (*planv1.WindowCall).GetAggregate))
+	return lists.Filter(all, func(c *planv1.AggregateCall) bool { return c != nil })
 }
 
 func dependsOnOrder(o *planv1.Operator) bool {

@@ -96,7 +96,7 @@ const restInterval, clockInterval = time.Minute, 5 * time.Second
 
 // idleInterval returns the least time between two checkpoints that nobody has asked for.
 func (s *stored) idleInterval() time.Duration {
-	hasClock := slices.ContainsFunc(s.plan.Operators, func(o *planv1.Operator) bool { return o.GetClock() != nil })
+	hasClock := s.has(func(o *planv1.Operator) bool { return o.GetClock() != nil })
 	switch {
 	case !s.serves():
 		return 0

@@ -138,7 +138,7 @@ func requestOf(name string, s *stored) *holdfastv1.SubmitSqlRequest {
 	isElsewhere := func(o *planv1.Operator) bool {
 		return connectorOf(o) != nil && !maps.Equal(connectorOf(o).GetProperties(), database)
 	}
-	if len(s.operators(isElsewhere)) == 0 {
+	if !s.has(isElsewhere) {
 		r.Database = database
 		r.Text = fmt.Sprintf("SET TIME ZONE '%s';\n%s", strings.ReplaceAll(s.plan.GetSession().GetTimeZone(), "'", "''"), s.script.GetDefinitions())
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/sql/logical"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
@@ -25,17 +25,19 @@ func (s *stored) operators(keep func(*planv1.Operator) bool) []*planv1.Operator 
 	if s == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.plan.GetOperators()), func(o *planv1.Operator) bool { return !keep(o) })
+	return lists.Filter(s.plan.GetOperators(), keep)
 }
 
-func (s *stored) results() (all []*planv1.Result) {
-	for _, o := range s.plan.GetOperators() {
-		all = append(all, o.GetGate().GetResults()...)
-	}
-	return all
+// has reports whether `fits` is true for any operator. `s` may be nil.
+func (s *stored) has(fits func(*planv1.Operator) bool) bool {
+	return s != nil && slices.ContainsFunc(s.plan.GetOperators(), fits)
 }
 
-func (s *stored) resultNames() []string { return logical.Map(s.results(), nameOf) }
+func (s *stored) results() []*planv1.Result {
+	return lists.FlatMap(s.plan.GetOperators(), func(o *planv1.Operator) []*planv1.Result { return o.GetGate().GetResults() })
+}
+
+func (s *stored) resultNames() []string { return lists.Map(s.results(), nameOf) }
 
 func nameOf(r *planv1.Result) string { return strings.TrimPrefix(r.GetSchema()+"."+r.GetName(), ".") }
 
@@ -51,30 +53,22 @@ func openRegistry(ctx context.Context, node Node, job string, s *stored, o *plan
 
 // newest returns the plan's last result with the name of another one, or nil.
 func (s *stored) newest(like *planv1.Result) *planv1.Result {
-	for _, r := range slices.Backward(s.results()) {
-		if r.Schema == like.Schema && r.Name == like.Name {
-			return r
-		}
-	}
-	return nil
+	return lists.Last(lists.Filter(s.results(), func(r *planv1.Result) bool { return r.Schema == like.Schema && r.Name == like.Name }))
 }
 
 // eachTable calls `visit` with each table that a plan writes. It stops at the first error.
 func (x *submission) eachTable(ctx context.Context, s *stored, visit func(*postgres.Registry, postgres.Table) error) error {
-	for _, gate := range s.operators(writesDatabase) {
+	return lists.Each(s.operators(writesDatabase), func(gate *planv1.Operator) error {
 		registry, err := x.registry(ctx, s, gate)
 		if err != nil {
 			return err
 		}
 		tables, err := registry.Tables(ctx)
-		for i := 0; err == nil && i < len(tables); i++ {
-			err = visit(registry, tables[i])
-		}
 		if err != nil {
 			return err
 		}
-	}
-	return nil
+		return lists.Each(tables, func(t postgres.Table) error { return visit(registry, t) })
+	})
 }
 
 // registry is like openRegistry, for a connection that ends with the submission.

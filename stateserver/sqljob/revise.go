@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -17,15 +18,13 @@ import (
 // revise submits a plan that needs no checks of its databases. It is grafted onto `earlier`, or starts without state if that is nil.
 func (x *submission) revise(ctx context.Context, next, earlier *stored) error {
 	x.grafts = true
-	request, err := x.requestFor(ctx, next)
+	request, err := x.requestFor(ctx, next, earlier)
 	if err != nil {
 		return err
 	}
-	x.continueBuilds(request, next, earlier)
 	if err := x.node.Planned().Check(ctx, request.Spec, false); err != nil {
 		return err
 	}
-	request.Fresh = earlier == nil && x.current != nil
 	if err := x.start(ctx, next, request); err != nil {
 		return err
 	}
@@ -90,7 +89,7 @@ func (x *submission) graftScript(ctx context.Context, next, earlier *stored) err
 	}
 	next.plan = amended.base.plan
 	if len(touched) > 0 {
-		next.plan = plan.Prune(plan.Graft(base.plan, x.additionsTo(base, changed)...), idsOf(omitted))
+		next.plan = plan.Prune(x.graft(base.plan, changed), lists.Map(omitted, func(r *planv1.Result) string { return r.GetBuild().GetId() }))
 	}
 	x.grafts = true
 	x.added = changed
@@ -115,42 +114,30 @@ func (x *submission) compareScripts(ctx context.Context, next, earlier *stored) 
 
 // keepsLogins reports whether a plan reaches each database of an earlier one in the same way.
 func keepsLogins(next, earlier *stored) bool {
-	hasLogin := func(o *planv1.Operator) bool {
-		return slices.ContainsFunc(next.operators(usesDatabase), func(now *planv1.Operator) bool {
-			return maps.Equal(connectorOf(now).GetProperties(), connectorOf(o).GetProperties())
+	return !earlier.has(func(old *planv1.Operator) bool {
+		return usesDatabase(old) && !next.has(func(o *planv1.Operator) bool {
+			return usesDatabase(o) && maps.Equal(connectorOf(o).GetProperties(), connectorOf(old).GetProperties())
 		})
-	}
-	return len(earlier.operators(func(o *planv1.Operator) bool { return usesDatabase(o) && !hasLogin(o) })) == 0
+	})
 }
 
-func (x *submission) additionsTo(base *stored, views []*stored) (all []plan.Addition) {
-	for _, one := range views {
-		build := &planv1.Build{Replaces: base.newest(one.results()[0]).GetBuild().GetId()}
-		all = append(all, plan.Addition{Plan: one.plan, Build: build, Paged: hasPages(x.node)})
-	}
-	return all
-}
-
-func idsOf(results []*planv1.Result) (ids []string) {
-	for _, r := range results {
-		ids = append(ids, r.GetBuild().GetId())
-	}
-	return ids
+// graft returns a plan with builds that also has some views. Each takes the place of the newest build of its name.
+func (x *submission) graft(base *planv1.Plan, views []*stored) *planv1.Plan {
+	return plan.Graft(base, lists.Map(views, func(one *stored) plan.Addition {
+		replaced := (&stored{plan: base}).newest(one.results()[0])
+		return plan.Addition{Plan: one.plan, Build: &planv1.Build{Replaces: replaced.GetBuild().GetId()}, Paged: hasPages(x.node)}
+	})...)
 }
 
 // checkAdditions makes the checks of a job without state for the views that a graft adds.
 func (x *submission) checkAdditions(ctx context.Context) error {
-	for _, one := range x.added {
-		_, err := x.checkTables(ctx, one)
-		if err == nil {
-			err = x.checkHistory(ctx, one)
-		}
-		x.closeRegistries()
-		if err != nil {
+	return lists.Each(x.added, func(one *stored) error {
+		defer x.closeRegistries()
+		if _, err := x.checkTables(ctx, one); err != nil {
 			return err
 		}
-	}
-	return nil
+		return x.checkHistory(ctx, one)
+	})
 }
 
 // repeatIndependent runs the script that a job with independent views has already. It builds the views whose tables were dropped.
@@ -166,7 +153,7 @@ func (x *submission) repeatIndependent(ctx context.Context, same *stored) error 
 	next := same
 	if len(x.added) > 0 {
 		x.grafts = true
-		next = &stored{plan: plan.Graft(plan.WithBuilds(same.plan), x.additionsTo(same, x.added)...), script: same.script}
+		next = &stored{plan: x.graft(plan.WithBuilds(same.plan), x.added), script: same.script}
 	}
 	if err := x.submit(ctx, next, same); err != nil || !x.response.Joined {
 		return err

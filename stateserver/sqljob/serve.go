@@ -30,10 +30,8 @@ func (x *submission) serve(ctx context.Context) error {
 	if earlier != nil && x.alive() && earlier.script.Digest == next.script.Digest && maps.Equal(earlier.script.Overrides, x.request.GetSettings()) {
 		return x.join(ctx, earlier)
 	}
-	if x.before != nil {
-		if err := x.checkDatabases(ctx, next); err != nil {
-			return err
-		}
+	if err := x.checkDatabases(ctx, next); err != nil {
+		return err
 	}
 	if x.rebuilds() {
 		if err := mayEnd(ctx, x.current); err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
@@ -99,11 +100,11 @@ func (s *servedViews) observe(seen *supervisor.Observation) {
 }
 
 func (s *servedViews) follows(b build) []string {
-	i := slices.IndexFunc(s.k.wanted, func(w pgdeclare.View) bool { return w.ID == b.view.ID })
-	if i < 0 || s.declared == nil {
+	w := lists.Pointer(s.k.wanted, func(w pgdeclare.View) bool { return w.ID == b.view.ID })
+	if w == nil || s.declared == nil {
 		return nil
 	}
-	return s.declared.Follows(s.k.wanted[i], b.premises)
+	return s.declared.Follows(*w, b.premises)
 }
 
 // `plan` lets the first result wait for all commits that the list of the views has seen, so a view never goes back behind a refresh.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
+	"slices"
 	"strconv"
 	"time"
 
@@ -24,6 +25,9 @@ const (
 	workingCopyKey     = "state.working-copy.size"
 	independentKey     = "sql.independent-views"
 	delegateTimeoutKey = "sql.delegate.timeout"
+	shareKey           = "sql.recompute.share"
+	intervalKey        = "sql.recompute.interval"
+	timeoutKey         = "sql.recompute.timeout"
 	// The settings with recoveryPrefix belong to one submission, and are not stored.
 	recoveryPrefix = "execution.state-recovery."
 	savepointKey   = recoveryPrefix + "path"
@@ -35,6 +39,12 @@ var defaultSettings = map[string]string{
 	"execution.checkpointing.interval": "1 s", "execution.checkpointing.timeout": "2 h",
 	// One subtask may have all operators of a query. The node's budget limits this size too.
 	workingCopyKey: "1 gb", "state.flush.max-delay": "3 s",
+}
+
+// ownKeys has the settings that programs do not have. The planner has checked the mode and the time to live.
+var ownKeys = []string{
+	maxPairsKey, independentKey, delegateTimeoutKey, shareKey, intervalKey, timeoutKey, keepHistoryKey, formsKey, letterPathKey,
+	bind.ModeSetting, bind.TimeToLiveSetting,
 }
 
 // jobSettings are the settings of a job.
@@ -62,27 +72,10 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 	maps.Copy(all, script)
 	maps.Copy(all, overrides)
 	s.setsCopy = script[workingCopyKey] != "" || overrides[workingCopyKey] != ""
-	if text, given := all[maxPairsKey]; given {
-		delete(all, maxPairsKey)
-		if s.options.MaxPairs, err = strconv.ParseInt(text, 10, 64); err != nil || s.options.MaxPairs < 1 {
-			return s, fmt.Errorf("%s must be a whole number of at least 1, got %.40q", maxPairsKey, text)
-		}
-	}
-	if s.independent, err = strconv.ParseBool(cmp.Or(all[independentKey], "false")); err != nil {
-		return s, fmt.Errorf("%s must be true or false, got %.40q", independentKey, all[independentKey])
-	}
-	delete(all, independentKey)
-	delete(all, keepHistoryKey)
-	delete(all, formsKey)
-	delete(all, bind.TimeToLiveSetting)
-	s.letterPath = all[letterPathKey]
-	delete(all, letterPathKey)
-	if s.recomputing, err = takeRecomputing(all); err != nil {
+	if err := s.readOwn(all); err != nil {
 		return s, err
 	}
-	if s.delegateTimeout, err = takeDelegateTimeout(all); err != nil {
-		return s, err
-	}
+	maps.DeleteFunc(all, func(key, _ string) bool { return slices.Contains(ownKeys, key) })
 	loaded := config.Load(config.Sources{Reader: config.ForProgram, Program: all})
 	s.notes = loaded.Notes
 	s.Environment = job.OnNode(&job.NodeOptions{Getenv: func(string) string { return "" }, Configuration: loaded, Logger: slog.New(slog.DiscardHandler)})
@@ -104,43 +97,36 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 	return s, nil
 }
 
-// takeDelegateTimeout removes the limit of a delegated statement from a job's settings, and returns it.
-func takeDelegateTimeout(all map[string]string) (time.Duration, error) {
-	text, given := all[delegateTimeoutKey]
-	if !given {
-		return pgcompute.DefaultTimeout, nil
+// readOwn reads the settings of ownKeys that the job itself needs.
+func (s *jobSettings) readOwn(all map[string]string) (err error) {
+	s.letterPath = all[letterPathKey]
+	s.delegateTimeout = pgcompute.DefaultTimeout
+	s.recomputing = connector.Recomputing{Share: 0.1, Interval: 5 * time.Second, Timeout: time.Hour}
+	if text, given := all[maxPairsKey]; given {
+		if s.options.MaxPairs, err = strconv.ParseInt(text, 10, 64); err != nil || s.options.MaxPairs < 1 {
+			return fmt.Errorf("%s must be a whole number of at least 1, got %.40q", maxPairsKey, text)
+		}
 	}
-	delete(all, delegateTimeoutKey)
-	timeout, err := flinkunits.ParseDuration(text)
-	if err != nil || timeout < time.Millisecond || timeout > time.Hour {
-		return 0, fmt.Errorf("%s must be a duration from 1 ms to 1 h, got %.40q", delegateTimeoutKey, text)
+	if s.independent, err = strconv.ParseBool(cmp.Or(all[independentKey], "false")); err != nil {
+		return fmt.Errorf("%s must be true or false, got %.40q", independentKey, all[independentKey])
 	}
-	return timeout, nil
-}
-
-var defaultRecomputing = connector.Recomputing{Share: 0.1, Interval: 5 * time.Second, Timeout: time.Hour}
-
-// takeRecomputing removes the settings of recomputed views from `all`. The planner has checked the mode.
-func takeRecomputing(all map[string]string) (r connector.Recomputing, err error) {
-	const shareKey = "sql.recompute.share"
-	r = defaultRecomputing
-	delete(all, bind.ModeSetting)
 	if text, given := all[shareKey]; given {
-		delete(all, shareKey)
-		r.Share, err = strconv.ParseFloat(text, 64)
-		if valid := r.Share >= 0.001 && r.Share <= 1; err != nil || !valid {
-			return r, fmt.Errorf("%s must be a number from 0.001 to 1, got %.40q", shareKey, text)
+		s.recomputing.Share, err = strconv.ParseFloat(text, 64)
+		if valid := s.recomputing.Share >= 0.001 && s.recomputing.Share <= 1; err != nil || !valid {
+			return fmt.Errorf("%s must be a number from 0.001 to 1, got %.40q", shareKey, text)
 		}
 	}
-	for key, to := range map[string]*time.Duration{"sql.recompute.interval": &r.Interval, "sql.recompute.timeout": &r.Timeout} {
-		text, given := all[key]
-		if !given {
-			continue
-		}
-		delete(all, key)
-		if *to, err = flinkunits.ParseDuration(text); err != nil || *to < time.Second {
-			return r, fmt.Errorf("%s must be a duration of at least 1 s, got %.40q", key, text)
+	for key, to := range map[string]*time.Duration{intervalKey: &s.recomputing.Interval, timeoutKey: &s.recomputing.Timeout} {
+		if text, given := all[key]; given {
+			if *to, err = flinkunits.ParseDuration(text); err != nil || *to < time.Second {
+				return fmt.Errorf("%s must be a duration of at least 1 s, got %.40q", key, text)
+			}
 		}
 	}
-	return r, nil
+	if text, given := all[delegateTimeoutKey]; given {
+		if s.delegateTimeout, err = flinkunits.ParseDuration(text); err != nil || s.delegateTimeout < time.Millisecond || s.delegateTimeout > time.Hour {
+			return fmt.Errorf("%s must be a duration from 1 ms to 1 h, got %.40q", delegateTimeoutKey, text)
+		}
+	}
+	return nil
 }

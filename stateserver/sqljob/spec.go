@@ -23,8 +23,8 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
-// requestFor returns the submission of a plan, if the job may use its sources and sinks.
-func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.SubmitRequest, error) {
+// requestFor returns the submission of a plan, if the job may use its sources and sinks. `earlier` is as in `submit`.
+func (x *submission) requestFor(ctx context.Context, s, earlier *stored) (*holdfastv1.SubmitRequest, error) {
 	given, err := readSettings(s.script.GetSettings(), x.request.GetSettings())
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool { return strings.HasPrefix(key, recoveryPrefix) || key == formsKey })
 	r := &holdfastv1.SubmitRequest{
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
-		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet,
+		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet, Fresh: earlier == nil && x.current != nil,
 	}
 	if c := r.Spec.Checkpoint; c != nil {
 		c.IntervalMs = max(c.IntervalMs, uint64(s.idleInterval().Milliseconds()))
@@ -55,7 +55,9 @@ func (x *submission) requestFor(ctx context.Context, s *stored) (*holdfastv1.Sub
 			return nil, err
 		}
 	}
-	return r, x.addLetterSinks(ctx, r, s, given)
+	err = x.addLetterSinks(ctx, r, s, given)
+	x.continueBuilds(r, s, earlier)
+	return r, err
 }
 
 // authorizeDelegate checks that the job may use the database to which an operator delegates, if there is one.
@@ -113,16 +115,21 @@ func withEdition(properties map[string]string) map[string]string {
 // openSource completes a specification, and returns the source of an operator. VALUES have one empty record, at which the operator
 // emits their rows.
 func openSource(ctx context.Context, node Node, name string, o *planv1.Operator, spec connector.Spec) (source.Source, error) {
-	c := o.GetSource().GetConnector()
-	if c == nil {
+	if connectorOf(o) == nil {
 		return givensource.Source{{LeaderEpoch: -1}}, nil
 	}
+	return node.Source(ctx, name, specOf(o, spec))
+}
+
+// specOf adds what a source operator says to a specification.
+func specOf(o *planv1.Operator, spec connector.Spec) connector.Spec {
+	c := connectorOf(o)
 	spec.Connector = c.GetName()
 	spec.Topics = c.GetTopics()
 	spec.Properties = withEdition(c.GetProperties())
 	spec.Owner.OperatorUID = o.GetUid()
 	spec.SQL = o
-	return node.Source(ctx, name, spec)
+	return spec
 }
 
 func (x *submission) describeSource(ctx context.Context, planned *planv1.Operator, o *holdfastv1.Operator) error {

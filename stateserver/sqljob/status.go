@@ -5,13 +5,13 @@ import (
 	"slices"
 	"strings"
 
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
@@ -36,13 +36,10 @@ func (s *Service) Status(view *coordinator.View, jobID string) *holdfastv1.Resul
 		why = cause.Cause{Kind: cause.Ended, Detail: "the job has failed: " + j.GetReason().GetMessage(), Remedy: "run its `holdfast sql` command again"}
 	}
 	stopped := supervisor.Status{State: cause.Stopped, Cause: why}
-	var views []*holdfastv1.ViewStatus
-	for _, r := range ended.results() {
-		if r.Owned && r.GetBuild().GetReplaces() == "" {
-			views = append(views, viewStatus(nameOf(r), stopped, new(plan.ViewOf(ended.plan, r))))
-		}
-	}
-	return resultStatus(stopped, views)
+	views := lists.Filter(ended.results(), func(r *planv1.Result) bool { return r.Owned && r.GetBuild().GetReplaces() == "" })
+	return resultStatus(stopped, lists.Map(views, func(r *planv1.Result) *holdfastv1.ViewStatus {
+		return viewStatus(nameOf(r), stopped, new(plan.ViewOf(ended.plan, r)))
+	}))
 }
 
 // maintaining returns the plan of a SQL job that keeps results current for good, or nil.
@@ -104,12 +101,7 @@ func (k *keeper) status(d *holdfastv1.JobDescription) *holdfastv1.ResultStatus {
 	}
 	status := resultStatus(k.report.Worst, views)
 	status.Standby = k.isStandby()
-	for _, subtask := range d.GetSubtasks() {
-		for _, c := range subtask.GetFlow().GetCauses() {
-			if cause.Kind(c.Kind) == cause.Reading {
-				status.Readings = append(status.Readings, c)
-			}
-		}
-	}
+	causes := lists.FlatMap(d.GetSubtasks(), func(s *holdfastv1.SubtaskDescription) []*holdfastv1.Cause { return s.GetFlow().GetCauses() })
+	status.Readings = lists.Filter(causes, func(c *holdfastv1.Cause) bool { return cause.Kind(c.Kind) == cause.Reading })
 	return status
 }

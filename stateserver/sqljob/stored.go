@@ -3,10 +3,10 @@ package sqljob
 import (
 	"errors"
 	"fmt"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -26,7 +26,7 @@ func readStored(operators []*holdfastv1.Operator) (*stored, error) { return read
 
 // partsOf returns the operators of the program's query with a uid or, if that is empty, of a SQL job.
 func partsOf(operators []*holdfastv1.Operator, query string) []*holdfastv1.Operator {
-	return slices.DeleteFunc(slices.Clone(operators), func(o *holdfastv1.Operator) bool { return o.GetSql() == nil || o.GetSql().GetQuery() != query })
+	return lists.Filter(operators, func(o *holdfastv1.Operator) bool { return o.GetSql() != nil && o.GetSql().GetQuery() == query })
 }
 
 // readQuery returns the plan of the operators that partsOf returns, or nil if there are none.
@@ -67,17 +67,14 @@ func (s *stored) part(i int) (_ *holdfastv1.SqlOperator, err error) {
 }
 
 func (s *stored) bounded() bool {
-	return !slices.ContainsFunc(s.plan.GetOperators(), func(o *planv1.Operator) bool {
+	return !s.has(func(o *planv1.Operator) bool {
 		return o.GetSource().GetConnector() != nil && !o.GetSource().GetBounded()
 	})
 }
 
 // terminal returns the gate of a bare SELECT, or nil.
 func (s *stored) terminal() *planv1.Operator {
-	for _, o := range s.plan.GetOperators() {
-		if traits.OfNamedSink(o.GetGate().GetConnector().GetName()).GetInProgram() {
-			return o
-		}
-	}
-	return nil
+	return lists.Find(s.plan.GetOperators(), func(o *planv1.Operator) bool {
+		return traits.OfNamedSink(o.GetGate().GetConnector().GetName()).GetInProgram()
+	})
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -28,9 +29,9 @@ type submission struct {
 	response   *holdfastv1.SubmitSqlResponse
 	catalog    *jobCatalog
 	registries map[*planv1.Operator]*postgres.Registry
-	// `current` is the newest job of the name, or nil. `before` is its plan, unless it has nothing to continue.
-	current *holdfastv1.JobDescription
-	before  *stored
+	// `current` is the newest job of the name, or nil. `found` is its plan, and so is `before`, unless it has nothing to continue.
+	current       *holdfastv1.JobDescription
+	found, before *stored
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
 	forms            formsChoice
@@ -82,15 +83,15 @@ func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlReques
 	if x.current, err = node.Planned().Describe(ctx, name); err != nil {
 		return nil, err
 	}
-	found, err := readStored(x.current.GetSpec().GetOperators())
-	if err != nil && !r.GetRebuild() && !r.GetRemove() {
+	x.found, err = readStored(x.current.GetSpec().GetOperators())
+	if err != nil && !r.GetRebuild() && !r.GetRemove() { // a job with a damaged plan can be replaced or removed
 		return nil, refuse(err, "")
 	}
-	x.forms.ended = found.forms()
-	if found != nil && !x.startsAfresh(found) {
-		x.before = found
-		x.forms.kept = found.forms()
+	x.forms.ended = x.found.forms()
+	if x.found != nil && (x.alive() || x.keepsState(x.current) && !x.found.bounded() && x.found.terminal() == nil) {
+		x.before = x.found
 	}
+	x.forms.kept = x.before.forms()
 	return x, nil
 }
 
@@ -114,12 +115,9 @@ func (x *submission) run(ctx context.Context) error {
 	if x.request.GetRemove() {
 		return x.remove(ctx)
 	}
-	if x.current.GetSummary().GetSubmissionId() == x.request.GetRequestId() { // the call is repeated
-		same, err := readStored(x.current.GetSpec().GetOperators())
-		if err == nil && same != nil {
-			x.answer(same, x.current.GetSummary().GetJobId())
-			return nil
-		}
+	if x.found != nil && x.current.GetSummary().GetSubmissionId() == x.request.GetRequestId() { // the call is repeated
+		x.answer(x.found, x.current.GetSummary().GetJobId())
+		return nil
 	}
 	if err := x.checkOrigin(); err != nil {
 		return err
@@ -229,11 +227,6 @@ func (x *submission) earlier(ctx context.Context) (*stored, error) {
 	return x.before, nil
 }
 
-// startsAfresh reports whether the current job has nothing to continue.
-func (x *submission) startsAfresh(current *stored) bool {
-	return !x.alive() && (!x.keepsState(x.current) || current.bounded() || current.terminal() != nil)
-}
-
 func (x *submission) keepsState(d *holdfastv1.JobDescription) bool {
 	return fromView(x.node, func(view *coordinator.View) bool { return view.JobRecord(d.GetSummary().GetJobId()).GetStateKept() })
 }
@@ -246,7 +239,7 @@ func (x *submission) answer(s *stored, jobID string) {
 		return
 	}
 	x.response.OutputUid = terminal.GetUid()
-	for _, c := range terminal.GetGate().GetResults()[0].GetColumns() {
-		x.response.Columns = append(x.response.Columns, &holdfastv1.SqlColumn{Name: c.GetName(), Type: value.TypeName(c.GetType())})
-	}
+	x.response.Columns = lists.Map(terminal.GetGate().GetResults()[0].GetColumns(), func(c *planv1.Column) *holdfastv1.SqlColumn {
+		return &holdfastv1.SqlColumn{Name: c.GetName(), Type: value.TypeName(c.GetType())}
+	})
 }

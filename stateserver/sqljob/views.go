@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -61,21 +62,14 @@ func viewNamed(schema, name string) pgdeclare.View {
 }
 
 // viewsOf returns each view of some builds once.
-func viewsOf(builds []build) (all []pgdeclare.View) {
-	for _, b := range builds {
-		if b.Replaces == "" {
-			all = append(all, b.view)
-		}
-	}
-	return all
+func viewsOf(builds []build) []pgdeclare.View {
+	first := lists.Filter(builds, func(b build) bool { return b.Replaces == "" })
+	return lists.Map(first, func(b build) pgdeclare.View { return b.view })
 }
 
 // buildWith returns the build with an id, or nil.
 func (k *keeper) buildWith(id string) *build {
-	if i := slices.IndexFunc(k.builds, func(b build) bool { return b.Id == id }); i >= 0 {
-		return &k.builds[i]
-	}
-	return nil
+	return lists.Pointer(k.builds, func(b build) bool { return b.Id == id })
 }
 
 // readBuilds reports whether it has brought the wanted views and the progress of their builds up to date.
@@ -105,13 +99,8 @@ func (k *keeper) readProgress(ctx context.Context, registry *postgres.Registry, 
 	if k.rows, err = registry.Progress(ctx, k.plan.buildGate().GetGate().GetSeries()); err != nil {
 		return err
 	}
-	var locked []string
-	for _, b := range k.builds {
-		if k.rows[b.Id].Locked {
-			locked = append(locked, b.table())
-		}
-	}
-	k.lockHolders, _ = registry.LockHolders(ctx, locked) // the cause is true without them
+	locked := lists.Filter(k.builds, func(b build) bool { return k.rows[b.Id].Locked })
+	k.lockHolders, _ = registry.LockHolders(ctx, lists.Map(locked, build.table)) // the cause is true without them
 	isComplete, err := list()
 	if isComplete && err == nil {
 		k.read = previous // a commit is in the log before it is visible, so one more look follows

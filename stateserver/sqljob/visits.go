@@ -7,11 +7,12 @@ import (
 	"strings"
 	"time"
 
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // visit is what the job's databases said at visitedAt.
@@ -36,14 +37,13 @@ func (k *keeper) attendAll(ctx context.Context, d *holdfastv1.JobDescription) {
 		case err == nil:
 			k.heard = append(k.heard, gate.Uid)
 			k.findLocks(ctx, k.registries[gate.Uid], d)
-			k.measureTables(ctx, gate)
 		case !errors.Is(err, postgres.ErrNoRegistry):
 			k.unheard = err
 			k.hangUp(gate.Uid)
 			k.log.Debug("a database cannot be told the state of the results", "err", err)
-		default:
-			k.measureTables(ctx, gate)
+			continue
 		}
+		k.measureTables(ctx, gate)
 	}
 	k.visitedAt = time.Now()
 }
@@ -91,10 +91,7 @@ func (k *keeper) measureTables(ctx context.Context, gate *planv1.Operator) {
 	if !hasViews || time.Since(k.measuredAt) < measureEvery && len(k.sizes) == len(k.wanted) {
 		return
 	}
-	var tables []string
-	for _, w := range k.wanted {
-		tables = append(tables, postgres.QualifiedName(w.Schema, w.Name))
-	}
+	tables := lists.Map(k.wanted, func(w pgdeclare.View) string { return postgres.QualifiedName(w.Schema, w.Name) })
 	k.measuredAt = time.Now()
 	k.sizes, _ = k.registries[gate.Uid].Sizes(ctx, tables) // the next visit tries again
 }

@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -141,10 +142,5 @@ func (w *workers) rank(view *coordinator.View, name string) (rank int) {
 }
 
 func lacksReader(j *internalv1.Job) bool {
-	for _, k := range j.Sinks {
-		if k.GetProblem().GetMetadata()[program.NoProgram] != "" {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(j.Sinks, func(k *internalv1.Sink) bool { return k.GetProblem().GetMetadata()[program.NoProgram] != "" })
 }
