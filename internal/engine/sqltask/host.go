@@ -2,12 +2,12 @@ package sqltask
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -35,14 +35,9 @@ func (t *task) Maps(operator int, name string) (relational.Maps, error) {
 
 // edgeTo returns the edge to an input of an operator, or nil if the operator is in this chain.
 func (t *task) edgeTo(operator, input int) *holdfastv1.EdgeId {
-	edges := t.rt.Outputs()
-	i := slices.IndexFunc(edges, func(e *holdfastv1.EdgeId) bool {
+	return lists.Find(t.rt.Outputs(), func(e *holdfastv1.EdgeId) bool {
 		return e.GetOperatorUid() == t.uid(operator) && int(e.GetInput()) == input
 	})
-	if i < 0 {
-		return nil
-	}
-	return edges[i]
 }
 
 // Edge implements relational.Host.

@@ -19,7 +19,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Program implements [slot.Program] for a stored plan.
+// Programs implements [slot.Program] for a job with any number of plans. It maps the uid of each operator to its plan.
+type Programs map[string]*Program
+
+// Program is a stored plan with all that its tasks need.
 type Program struct {
 	Plan    *planv1.Plan
 	Options relational.Options
@@ -36,11 +39,12 @@ type Program struct {
 }
 
 // NewTask implements [slot.Program].
-func (p *Program) NewTask(rt *slot.Runtime) (_ slot.Task, err error) {
-	head := slices.IndexFunc(p.Plan.GetOperators(), func(o *planv1.Operator) bool { return o.GetUid() == rt.OperatorUID() })
-	if head < 0 {
-		return nil, fmt.Errorf("the plan has no operator %q", rt.OperatorUID())
+func (all Programs) NewTask(rt *slot.Runtime) (_ slot.Task, err error) {
+	p := all[rt.OperatorUID()]
+	if p == nil {
+		return nil, fmt.Errorf("no plan has the operator %q", rt.OperatorUID())
 	}
+	head := slices.IndexFunc(p.Plan.GetOperators(), func(o *planv1.Operator) bool { return o.GetUid() == rt.OperatorUID() })
 	t := &task{Program: p, rt: rt, current: noRecord, fromProgram: relational.FromProgram(p.Plan.GetOperators()[head])}
 	options := p.Options
 	options.Database = t.compute

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
@@ -184,9 +185,7 @@ func (s timerState) Set(t relational.Timer) { s.timers.Set(s.rt.NewTimer(0, t.Ti
 // Take implements relational.Timers.
 func (s timerState) Take(through int64, most int) ([]relational.Timer, error) {
 	taken, err := s.rt.TakeTimers(s.timers, through, most)
-	due := make([]relational.Timer, len(taken))
-	for i, t := range taken {
-		due[i] = relational.Timer{Time: t.Time(), Key: []byte(t.Key())}
-	}
-	return due, err
+	return lists.Map(taken, func(t workingcopy.Timer) relational.Timer {
+		return relational.Timer{Time: t.Time(), Key: []byte(t.Key())}
+	}), err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/tuple"
 )
@@ -146,12 +147,7 @@ func (s *step) assess(w View) ViewReport {
 }
 
 // newestBuild returns the zero value if the view has no build.
-func (s *step) newestBuild(w View) Build {
-	if all := s.builds[w.ID]; len(all) > 0 {
-		return all[len(all)-1]
-	}
-	return Build{}
-}
+func (s *step) newestBuild(w View) Build { return lists.Last(s.builds[w.ID]) }
 
 func (s *step) assessBuild(v *ViewReport, b Build) {
 	v.Status = statusOfBuild(b)

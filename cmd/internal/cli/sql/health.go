@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -75,12 +76,8 @@ func (c *command) checkHealth(ctx context.Context, current bool) error {
 }
 
 func allCurrent(results *holdfastv1.ResultStatus) bool {
-	for _, v := range results.Views {
-		if v.State != jobview.Current {
-			return false
-		}
-	}
-	return results.Standby || results.State == jobview.Current
+	lags := slices.ContainsFunc(results.Views, func(v *holdfastv1.ViewStatus) bool { return v.State != jobview.Current })
+	return !lags && (results.Standby || results.State == jobview.Current)
 }
 
 // summaryOf returns the newest job of a name, or nil. A description would be far larger, because it has the plans of all views.

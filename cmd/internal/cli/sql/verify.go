@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -108,9 +109,7 @@ func verifiedOf(answer *holdfastv1.VerifySqlResponse) verified {
 	all := verified{Position: answer.GetPosition()}
 	for _, v := range answer.GetViews() {
 		one := verifiedView{Name: v.Name, Obstacle: v.Obstacle, Columns: v.Columns, Rows: v.Rows, Missing: v.Missing, Extra: v.Extra, Caveats: v.Caveats}
-		for _, row := range v.Differences {
-			one.Differences = append(one.Differences, differingRow{row.Extra, row.Text})
-		}
+		one.Differences = lists.Map(v.Differences, func(row *holdfastv1.DifferingRow) differingRow { return differingRow{row.Extra, row.Text} })
 		all.Views = append(all.Views, one)
 	}
 	return all
@@ -131,14 +130,9 @@ func (all verified) outcome() error {
 }
 
 func (all verified) write(w io.Writer) error {
-	for _, v := range all.Views {
-		for _, line := range v.lines(all.Position) {
-			if _, err := fmt.Fprintln(w, view.Printable(line)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
+	lines := lists.FlatMap(all.Views, func(v verifiedView) []string { return v.lines(all.Position) })
+	_, err := io.WriteString(w, lists.Join(lines, "", func(line string) string { return view.Printable(line) + "\n" }))
+	return err
 }
 
 func (v verifiedView) lines(position string) []string {
