@@ -13,9 +13,9 @@ import (
 
 const (
 	// A tree is being loaded while it gets a quarter of a memtable within each loadingPause, and loadBytesPerRead for each key that is read.
-	loadingPause, loadBytesPerRead = 4 * time.Second, 512
+	loadingPause, loadBytesPerRead = 4 * time.Second, 256
 	// Compactions begin in any case once level 0 has deepLevel overlapping flushes.
-	deepLevel = 192
+	deepLevel = 64
 	// stripes is the number of ranges of key groups into which a load divides each state that it fills.
 	stripes = 4
 )
