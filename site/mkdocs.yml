@@ -107,18 +107,10 @@ nav:
           - docs/reference/flink.md
       - SQL:
           - docs/reference/sql.md
-          - docs/reference/sql-time.md
-          - docs/reference/sql-events.md
-          - docs/reference/sql-declared-views.md
-          - docs/reference/sql-differences.md
-          - docs/reference/sql-changes.md
-          - docs/reference/sql-independent-views.md
-          - docs/reference/sql-modes.md
-          - docs/reference/sql-records.md
-          - docs/reference/sql-operation.md
-          - docs/reference/sql-in-programs.md
           - docs/reference/sql-functions.md
-          - docs/reference/sql-delegation.md
+          - docs/reference/sql-views.md
+          - docs/reference/sql-pipelines.md
+          - docs/reference/sql-time.md
           - docs/reference/sql-deployment.md
       - Connectors:
           - docs/reference/kafka.md

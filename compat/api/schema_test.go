@@ -17,7 +17,7 @@ import (
 func TestSQL_Schema(t *testing.T) {
 	row := regexp.MustCompile("^\\| `(\\w+)\\(")
 	var public []string
-	for _, line := range check.List(t, filepath.Join(check.Root(), "docs", "reference", "sql-declared-views.md")) {
+	for _, line := range check.List(t, filepath.Join(check.Root(), "docs", "reference", "sql-views.md")) {
 		if match := row.FindStringSubmatch(line); match != nil {
 			public = append(public, match[1])
 		}

@@ -9,7 +9,7 @@ import (
 // windowCall matches tumble, hop or session with plain arguments, and an AS after it.
 var windowCall = regexp.MustCompile(`\b(tumble|hop|session)\(([^()]*)\)( AS)?`)
 
-// windowDefinitions has the queries by which the reference defines these functions. $keys is a PARTITION BY.
+// windowDefinitions has the queries that define these functions. $keys is a PARTITION BY.
 var windowDefinitions = map[string]string{
 	"tumble": `SELECT *, date_bin($3, $2, 'epoch') AS window_start, date_bin($3, $2, 'epoch') + $3 AS window_end FROM $1`,
 	"hop": `SELECT $1.*, window_start, window_start + $4 AS window_end

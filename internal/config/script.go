@@ -5,15 +5,15 @@ package config
 var ScriptKeys = []*Key{
 	{
 		Name: "sql.mode", Type: "text", Default: "auto", Values: []Word{{Name: "auto"}, {Name: "incremental"}, {Name: "recomputed"}},
-		About: "[Mode](reference/sql-modes.md) of views that name none.",
+		About: "[Mode](reference/sql-views.md#modes) of views that name none.",
 	},
 	{
 		Name: "sql.independent-views", Type: "bool", Default: "false",
-		About: "Let the views of a script [lag and fail independently](reference/sql-independent-views.md).",
+		About: "Let the views of a script [lag and fail independently](reference/sql-views.md#independent-views).",
 	},
 	{
 		Name: "sql.state-ttl", Type: "duration", Derived: "none",
-		About: "[Time to live](reference/sql-events.md#time-to-live) of state.",
+		About: "[Time to live](reference/sql-pipelines.md#time-to-live) of state.",
 	},
 	{
 		Name: "sql.max-pairs", Type: "number", Default: "20000000",
@@ -25,11 +25,11 @@ var ScriptKeys = []*Key{
 	},
 	{
 		Name: "sql.delegate.timeout", Type: "duration", Default: "30 s", Max: "1 h",
-		About: "Timeout of a [delegated](reference/sql-delegation.md) statement.",
+		About: "Timeout of a [delegated](reference/sql.md#delegation) statement.",
 	},
 	{
 		Name: "sql.recompute.share", Type: "decimal", Default: "0.1", Min: "0.001", Max: "1",
-		About: "Share of one connection's time for all [recomputed views](reference/sql-modes.md#when-a-view-is-recomputed) of a database.",
+		About: "Share of one connection's time for all [recomputed views](reference/sql-views.md#when-a-view-is-recomputed) of a database.",
 	},
 	{
 		Name: "sql.recompute.interval", Type: "duration", Default: "5 s", Min: "1 s",

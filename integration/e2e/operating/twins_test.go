@@ -29,7 +29,7 @@ type twins struct {
 	firstDay, lastDay int
 	// isSubscribed is set once each database has a subscriber, whose name ends in _copy.
 	isSubscribed bool
-	// `differences` is the manual's page of what may differ.
+	// `differences` is the manual's section on what may differ.
 	differences string
 }
 
@@ -59,9 +59,11 @@ func newTwins(t *testing.T, seed uint64) *twins {
 	db := postgrestest.StartLogical(t, "jit=off", "shared_buffers=16MB", "wal_retrieve_retry_interval=200ms", "max_worker_processes=12", "max_logical_replication_workers=8")
 	h := &history{t: t, random: rand.New(rand.NewPCG(seed, 1)), db: db, lastID: 100, served: true, holdfast: newLocal(t), server: "server"}
 	h.admin = h.open("postgres", "shop")
-	page, err := os.ReadFile(filepath.Join(harness.ModuleRoot(t), "docs", "reference", "sql-differences.md"))
+	page, err := os.ReadFile(filepath.Join(harness.ModuleRoot(t), "docs", "reference", "sql-views.md"))
 	require.NoError(t, err)
-	w := &twins{history: h, sessions: map[string]*session{}, owned: slices.Clone(livedViews), firstDay: 1, lastDay: 1, differences: string(page)}
+	_, differences, _ := strings.Cut(string(page), "\n### What adoption changes\n")
+	differences, _, _ = strings.Cut(differences, "\n#")
+	w := &twins{history: h, sessions: map[string]*session{}, owned: slices.Clone(livedViews), firstDay: 1, lastDay: 1, differences: differences}
 	w.must(w.admin, fmt.Sprintf(livedRoles, postgrestest.Password))
 	w.must(w.admin, "CREATE DATABASE twin OWNER app")
 	for _, setting := range driverSettings[seed%4] {
