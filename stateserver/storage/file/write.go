@@ -54,6 +54,10 @@ func (f *files) createIn(dir, temp string) (*os.File, error) {
 	return f.root.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 }
 
+// maxDurable limits the directories that are remembered as durable. The leader deletes those of checkpoints, and the other nodes never
+// learn of that. A directory that is forgotten is only synced once more.
+const maxDurable = 1024
+
 // makeDir creates dir, and then syncs dir and its parents up to the root. The parents are synced because a directory that another
 // process has just created may not be durable yet.
 func (f *files) makeDir(dir string) error {
@@ -66,6 +70,9 @@ func (f *files) makeDir(dir string) error {
 		}
 	}
 	f.mu.Lock()
+	if len(f.durable) >= maxDurable {
+		clear(f.durable)
+	}
 	f.durable[dir] = true
 	f.mu.Unlock()
 	return nil
