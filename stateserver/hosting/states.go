@@ -74,6 +74,8 @@ type States struct {
 type slot struct {
 	mu sync.Mutex
 	h  *State // nil: none
+	// isForgotten is set once the slot has left States.bySubtask.
+	isForgotten bool
 }
 
 // New creates the working states of a process. If `backends` is nil, the node has only the memory backend.
@@ -112,6 +114,34 @@ func (m *States) slot(subtask uint64) *slot {
 		m.bySubtask[subtask] = sl
 	}
 	return sl
+}
+
+// lockSlot returns the slot of a subtask, which the caller must unlock.
+func (m *States) lockSlot(subtask uint64) *slot {
+	for {
+		sl := m.slot(subtask)
+		sl.mu.Lock()
+		if !sl.isForgotten {
+			return sl
+		}
+		sl.mu.Unlock()
+	}
+}
+
+// forgetEmptySlots keeps the slots from piling up, because each generation of a job has new subtasks.
+func (m *States) forgetEmptySlots() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for subtask, sl := range m.bySubtask {
+		if !sl.mu.TryLock() {
+			continue
+		}
+		if sl.h == nil {
+			sl.isForgotten = true
+			delete(m.bySubtask, subtask)
+		}
+		sl.mu.Unlock()
+	}
 }
 
 // ErrGone means that the attempt that made the request has ended.
@@ -154,8 +184,7 @@ func (m *States) Open(ctx context.Context, subtask, token uint64) (*State, error
 // attempt, or a new one from the restore point. Any other state of the subtask on this host is closed first, after finishing the
 // frame that it is processing (rule H4).
 func (m *States) openSubject(ctx context.Context, sub *subject) (*State, error) {
-	sl := m.slot(sub.view.ID)
-	sl.mu.Lock()
+	sl := m.lockSlot(sub.view.ID)
 	defer sl.mu.Unlock()
 	if !m.isCurrent(sub) {
 		// A newer attempt arrived while this one waited, and now owns the state.
@@ -215,16 +244,14 @@ func (m *States) LetGo(h *State, token uint64) {
 		m.drop(h)
 		return
 	}
-	sl := m.slot(h.subtask)
-	sl.mu.Lock()
+	sl := m.lockSlot(h.subtask)
 	defer sl.mu.Unlock()
 	h.memory.SetRunning(h.owner.Load() != 0)
 }
 
 // drop closes a state and forgets it.
 func (m *States) drop(h *State) {
-	sl := m.slot(h.subtask)
-	sl.mu.Lock()
+	sl := m.lockSlot(h.subtask)
 	defer sl.mu.Unlock()
 	if sl.h == h {
 		h.close()
@@ -253,6 +280,7 @@ func (m *States) Sweep(ctx context.Context) {
 				m.drop(h)
 			}
 		}
+		m.forgetEmptySlots()
 	}
 }
 
