@@ -112,6 +112,10 @@ func (s *Server) reportOnce(ctx context.Context) bool {
 		if view.NodeOf(s.node.ID()).GetIncarnation() == s.incarnation {
 			r.Incarnation = s.incarnation
 		}
+		s.sessions.ForgetCounts(func(job string) bool {
+			j := view.JobRecord(job)
+			return j == nil || coordinator.Ended(j.Status)
+		})
 		for _, l := range s.sessions.Lags(s.node.ID(), view.Subtask) {
 			r.Lags = append(r.Lags, &internalv1.SubtaskLag{SubtaskId: l.Subtask, FencingToken: l.Token, Records: l.Records})
 		}

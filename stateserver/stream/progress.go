@@ -78,6 +78,13 @@ func (h *Sessions) countRecords(of sourceKey, n recordCounts) {
 	h.records[of] = recordCounts{sum.records + n.records, sum.failed + n.failed}
 }
 
+// ForgetCounts drops the counts of the jobs that have ended. [Sessions.Sources] does so too, but only if somebody reads the metrics.
+func (h *Sessions) ForgetCounts(hasEnded func(job string) bool) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	maps.DeleteFunc(h.records, func(of sourceKey, _ recordCounts) bool { return hasEnded(of.job) })
+}
+
 // Source is the progress of this host's subtasks in one source of a job.
 type Source struct {
 	JobID, Operator string

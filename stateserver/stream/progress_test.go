@@ -116,3 +116,13 @@ func TestLags_OutlastTheAttempt(t *testing.T) {
 		}
 	}
 }
+
+func TestForgetCounts_KeepsOnlyLiveJobs(t *testing.T) {
+	h := NewSessions()
+	h.reads("a", "live", false).at(5, 10, nil)
+	h.reads("b", "ended", false).at(5, 7, nil)
+	h.ForgetCounts(func(job string) bool { return job == "ended" })
+	if len(h.records) != 1 || h.records[sourceKey{"live", "source"}].records != 10 {
+		t.Errorf("the counts are %v, want only the 10 records of the live job", h.records)
+	}
+}
