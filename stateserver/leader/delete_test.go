@@ -121,3 +121,23 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 		}
 	}
 }
+
+// A leader that was paused may write the manifest of a checkpoint that the next leader has already deleted.
+func TestCollect_LeavesNoEmptyDirectoryOfACheckpoint(t *testing.T) {
+	root := t.TempDir()
+	late, old := filepath.Join(root, "job/chk-1/_metadata"), time.Now().Add(-24*time.Hour)
+	require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(late), 0o700), os.WriteFile(late, nil, 0o600), os.Chtimes(late, old, old)))
+	m, err := coordinator.RestoreMachine(nil, []*internalv1.Record{{Record: &internalv1.Record_Job{Job: &internalv1.Job{
+		JobId: "job", Status: holdfastv1.JobStatus_JOB_STATUS_RUNNING, NextCheckpointId: 3,
+		Spec:   &holdfastv1.JobSpec{Name: "job", Checkpoint: &holdfastv1.CheckpointConfig{Directory: "file://" + root}},
+		Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{},
+	}}}})
+	require.NoError(t, err)
+	d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
+	defer d.Close()
+	x := NewExporter(records{m: m.View}, nil, d, nil, nil, slog.New(slog.DiscardHandler))
+	require.NoError(t, x.collect(t.Context(), &exportTask{}, m.JobDirectories()[0]))
+	if left, err := os.ReadDir(filepath.Join(root, "job")); err != nil || len(left) > 0 {
+		t.Errorf("the job's directory has %v (%v), want it empty", left, err)
+	}
+}

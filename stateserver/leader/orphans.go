@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -138,5 +139,21 @@ func (x *Exporter) deleteOrphans(ctx context.Context, s storage.Storage, d coord
 		}
 		n++
 	}
-	return n, nil
+	return n, deleteEmptiedCheckpoints(ctx, s, orphans)
+}
+
+// deleteEmptiedCheckpoints deletes the directories of checkpoints in which the given files were the last ones.
+func deleteEmptiedCheckpoints(ctx context.Context, s storage.Storage, files []string) error {
+	seen := map[string]bool{}
+	for _, f := range files {
+		dir, _, _ := strings.Cut(f, "/")
+		if seen[dir] || strings.HasPrefix(f, coordinator.SharedDir) {
+			continue
+		}
+		seen[dir] = true
+		if _, _, err := storage.DeleteOwn(ctx, s, dir, func(string) bool { return false }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
