@@ -39,6 +39,21 @@ func goodDir(t *testing.T, trailing uint64) Config {
 	return cfg
 }
 
+func TestOpen_RemovesTheSnapshotThatAKillInterrupted(t *testing.T) {
+	cfg := goodDir(t, 4)
+	store, err := raft.NewFileSnapshotStore(cfg.DataDir, retainedSnapshots, io.Discard)
+	require.NoError(t, err)
+	_, err = store.Create(raft.SnapshotVersionMax, 1000, 2, raft.Configuration{}, 1, nil)
+	require.NoError(t, err)
+	n, err := Open(t.Context(), cfg, &toyMachine{})
+	require.NoError(t, err)
+	require.NoError(t, n.Close())
+	left, err := os.ReadDir(filepath.Join(cfg.DataDir, snapshotsDir))
+	if err != nil || len(left) != 1 || strings.HasSuffix(left[0].Name(), tmpSuffix) {
+		t.Errorf("the snapshots are %v (%v), want only the finished one", left, err)
+	}
+}
+
 // Each way in which a data directory can be wrong, with what a user reads.
 func TestOpen_BadDirectories(t *testing.T) {
 	good := goodDir(t, 4)

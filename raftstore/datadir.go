@@ -203,6 +203,20 @@ func (d *dataDir) writeFile(name string, data []byte) error {
 	return d.replace(tmp, name)
 }
 
+// removeUnfinishedSnapshots removes what a process was writing when it died. The Raft library ignores such snapshots, but keeps them for good.
+func (d *dataDir) removeUnfinishedSnapshots() error {
+	entries, err := os.ReadDir(d.file(snapshotsDir))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), tmpSuffix) {
+			err = errors.Join(err, os.RemoveAll(filepath.Join(d.file(snapshotsDir), e.Name())))
+		}
+	}
+	return err
+}
+
 // `replace` renames the finished temporary file `tmp` to `name`.
 func (d *dataDir) replace(tmp, name string) error {
 	if err := os.Rename(tmp, d.file(name)); err != nil {

@@ -117,6 +117,9 @@ func (n *Node) open(ctx context.Context) (err error) {
 }
 
 func (n *Node) startRaft() error {
+	if err := n.dir.removeUnfinishedSnapshots(); err != nil {
+		n.logger.Warn("an unfinished snapshot could not be removed", "err", err)
+	}
 	snaps, err := raft.NewFileSnapshotStoreWithLogger(n.dir.path, retainedSnapshots, newHclog(n.logger))
 	if err != nil {
 		return fmt.Errorf("raftstore: open snapshots in %s: %w", n.dir.file(snapshotsDir), err)
