@@ -146,6 +146,9 @@ func (t *target) Commit(ctx context.Context, expected publish.Found, next publis
 		t.sessionState = &sessionState{session: t.DB, samples: samples{}}
 	}
 	return t.Transact(ctx, expected, next, out, func() error {
+		if next.Closed && t.mode.isInstalled {
+			return t.forgetOldMarkers(ctx)
+		}
 		if out.Records() == 0 {
 			return nil
 		}
@@ -154,4 +157,11 @@ func (t *target) Commit(ctx context.Context, expected publish.Found, next publis
 		}
 		return t.mode.commit(ctx, t, out)
 	})
+}
+
+// forgetOldMarkers keeps the closed markers of a served job's last eight generations (rule K33).
+func (t *target) forgetOldMarkers(ctx context.Context) error {
+	return t.DB.Query(ctx, `DELETE FROM holdfast_markers WHERE sink IN (SELECT sink FROM holdfast_markers
+		WHERE split_part(sink, '/', 2) = split_part($1, '/', 2) AND strpos(marker, '"closed":true') > 0
+		ORDER BY updated_at DESC OFFSET 8 FOR UPDATE SKIP LOCKED)`, t.SinkID).Err
 }
