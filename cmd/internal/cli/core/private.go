@@ -77,6 +77,8 @@ const (
 	// nodeRestarts is the maximum number of times that a run restarts its private node.
 	nodeRestarts = 3
 	nodePoll     = 200 * time.Millisecond
+	// logLimit is the size at which the log of a private node is rotated. Nobody else looks after that file.
+	logLimit = 8 << 20
 )
 
 // PrivateDir returns the directory of the private node for a job.
@@ -99,11 +101,12 @@ func (a *App) keepNode(ctx context.Context, c *nodes.Cluster, binary string) (_ 
 	}
 }
 
-// restartNode restarts the private node. It returns nil if ctx ends first.
+// restartNode restarts the private node, and rotates its log. It returns nil if ctx ends first.
 func (a *App) restartNode(ctx context.Context, c *nodes.Cluster, binary string) error {
 	for deaths := 0; jobs.Pause(ctx, nodePoll) == nil; {
 		n := c.Nodes()[0]
 		if n.Running() {
+			_ = n.RotateLog(logLimit) // a long log is no reason to end the job
 			continue
 		}
 		deaths++
