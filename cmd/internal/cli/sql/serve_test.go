@@ -78,6 +78,17 @@ func TestViewNews_NamesModesAndReadingsWithTheirTimes(t *testing.T) {
 	}
 }
 
+func TestViewNews_ForgetsDroppedViews(t *testing.T) {
+	var news viewNews
+	for _, name := range []string{"a", "b", "c"} {
+		news.update(&holdfastv1.ResultStatus{Views: []*holdfastv1.ViewStatus{{Name: name, Mode: "recomputed"}}}, time.Now())
+	}
+	news.update(nil, time.Now())
+	if len(news.modes) != 1 || news.modes["c"] == "" {
+		t.Errorf("the modes are %v, want only that of c", news.modes)
+	}
+}
+
 func TestServe_NamesItsJob(t *testing.T) {
 	t.Setenv(databaseVariable, "postgres://app@127.0.0.1/shop\n")
 	for want, c := range map[string]*command{

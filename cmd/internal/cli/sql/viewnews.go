@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"maps"
 	"strings"
 	"time"
 
@@ -25,13 +26,18 @@ func (n *viewNews) update(results *holdfastv1.ResultStatus, now time.Time) (line
 		n.modes = map[string]string{}
 		n.readings = map[string]int64{}
 	}
+	listed := map[string]bool{}
 	for _, v := range results.GetViews() {
+		listed[v.Name] = true
 		if was := n.modes[v.Name]; v.Mode != "" && v.Mode != was && (was != "" || v.Mode != bind.Incremental) {
 			lines = append(lines, stamped(now, strings.TrimSuffix(v.Name+" is now "+v.Mode+": "+v.ModeReason, ": ")))
 		}
 		if v.Mode != "" {
 			n.modes[v.Name] = v.Mode
 		}
+	}
+	if len(listed) > 0 { // otherwise the views may only be unknown
+		maps.DeleteFunc(n.modes, func(name, _ string) bool { return !listed[name] })
 	}
 	for _, r := range results.GetReadings() {
 		if r.TimeMs > n.readings[r.Table] {
