@@ -2,8 +2,11 @@
 
 import subprocess
 import sys
+import weakref
 
 from conftest import CLIENT
+
+from holdfast.engine.job.latch import Latch
 
 FORKS = """
 import multiprocessing, os, signal, threading, time
@@ -52,3 +55,14 @@ def test_a_forked_child_ends_at_sigterm_and_the_program_only_notes_it(tmp_path):
 
 def test_a_child_that_imports_the_program_does_not_join_the_job(tmp_path):
     assert 'put execute under `if __name__ == "__main__":`' in python(tmp_path, SPAWNS).stderr
+
+
+def test_a_latch_forgets_the_followers_of_ended_generations():
+    stopped = Latch()
+    waiting = stopped.follower()
+    ended = weakref.ref(stopped.follower())
+    ended().set()
+    newest = stopped.follower()
+    assert ended() is None
+    stopped.set()
+    assert waiting.is_set() and newest.is_set()

@@ -40,6 +40,7 @@ Futures = dict[Any, concurrent.futures.Future[Any]]
 
 FIRST_PATIENCE = 2.0  # the first request's timeout in seconds; grows to the configured timeouts
 LOOK_EVERY = 0.05  # s
+CLOSE_PATIENCE = 0.5  # seconds that `close` waits for the answers that are on their way
 MISSING_FOR = 5.0  # seconds until an unknown topic counts as missing; brokers learn of new ones slowly
 HAS_TOPIC_IDS = libversion()[1] >= 0x02040000  # in older versions, requesting topic ids may crash the process
 PERMANENT = (
@@ -107,6 +108,7 @@ class Client:
         self._refreshing: set[str] = set()  # topics whose leaders are being requested
         self._using = threading.Condition()  # guards `_refreshing` and `_closed` against the callbacks of librdkafka's thread
         self._closed = False
+        self._unanswered: set[concurrent.futures.Future[Any]] = set()
 
     def close(self) -> None:
         """Destroys the AdminClient in this thread. If the garbage collector did this, the client could be destroyed in one of its
@@ -114,6 +116,8 @@ class Client:
         with self._using:
             self._closed = True
             self._using.wait_for(lambda: not self._refreshing)
+        # A destroyed AdminClient never releases an open request, nor anything that its callbacks refer to.
+        concurrent.futures.wait(self._unanswered.copy(), CLOSE_PATIENCE)
         if hasattr(self._admin, "__exit__"):  # older versions are destroyed with their last reference
             self._admin.__exit__(None, None, None)
         del self._admin
@@ -211,7 +215,14 @@ class Client:
         """Requests the descriptions of topics, and returns futures."""
         if not HAS_TOPIC_IDS or not names:
             return {}
-        return self._admin.describe_topics(TopicCollection(list(names)), request_timeout=patience or self._patience)
+        return self._track(self._admin.describe_topics(TopicCollection(list(names)), request_timeout=patience or self._patience))
+
+    def _track(self, answers: Futures) -> Futures:
+        """Remembers requests until they are answered."""
+        for answer in answers.values():
+            self._unanswered.add(answer)
+            answer.add_done_callback(self._unanswered.discard)
+        return answers
 
     # Offsets
 
@@ -241,7 +252,7 @@ class Client:
         )
         for partition, answer in answers.items():
             answer.add_done_callback(partial(self._listed, partition.topic))
-        return {(p.topic, p.partition): answer for p, answer in answers.items()}
+        return self._track({(p.topic, p.partition): answer for p, answer in answers.items()})
 
     def _listed(self, topic: str, answer: concurrent.futures.Future[Any]) -> None:
         """An AdminClient keeps using its cached leaders and epochs, whatever errors the brokers return. After an election, the

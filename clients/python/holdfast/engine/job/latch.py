@@ -35,7 +35,7 @@ class Latch:
     def follower(self) -> Latch:
         """Returns a new latch that is set whenever this one is."""
         follower = Latch()
-        self._followers.append(follower)
+        self._followers = [*(earlier for earlier in self._followers if not earlier.is_set()), follower]
         if self._is_set:
             follower.set()
         return follower
