@@ -28,6 +28,8 @@ FUZZ_TIME ?= 5m
 
 # How long a chaos does harm.
 CHAOS_TIME ?= 3m
+# How long `make soak` runs. The suite ends a run after four hours.
+SOAK_TIME ?= 1h
 # The first seed of generated cases and faults. By default it is the time for `make explore` and `make generated`, and otherwise 1.
 SEED ?=
 
@@ -237,6 +239,11 @@ many-keys: ## the four quick starts, unchanged, with ten million keys (minutes e
 conformance-planted: ## plants the bugs of clients/conformance/DESIGN.md in each client: the kit must catch them
 chaos crashpoints releases overload languages matrix restores large-state large-files many-keys conformance-planted:
 	$(call suite,$@,-v)
+
+.PHONY: soak
+soak: export HOLDFAST_TEST_SOAK_TIME = $(SOAK_TIME)
+soak: ## programs, a pipeline and served views through deployments and faults, for SOAK_TIME: nothing may grow
+	$(call suite,soak,-v)
 
 .PHONY: savepoints
 savepoints: ## a savepoint of each state backend restored into each other one, at parallelism 1, 4 and 2: one table

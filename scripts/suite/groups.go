@@ -14,6 +14,8 @@ var (
 	cluster  = slices.Concat(list("programs", "kafka", "postgres", "formats"), clients)
 	storages = list("programs", "s3", "hdfs")
 
+	soakNeeds = list("programs", "kafka", "postgres", "python")
+
 	unitPackages = list("clients/go/...", "clients/conformance", "clients/conformance/matrix", "cmd/...", "coordinator/...", "internal/...",
 		"keyedstate/...", "raftstore/...", "scripts/...", "stateserver/...")
 	// oracles are the parts of scenarios that have unit tests of their own.
@@ -193,6 +195,7 @@ var scenarioGroups = []group{
 	{
 		name: "sick-node", packages: list("integration/e2e/sicknode"), needs: cluster, flags: list("-parallel=3"), limit: time.Hour,
 	},
+	{name: "e2e", packages: list("integration/e2e/soak"), env: patient, needs: soakNeeds},
 	{name: "e2e", packages: list("integration/e2e/console"), needs: slices.Concat(cluster, list("browser"))},
 	{
 		name: "examples", packages: list("integration/e2e/cookbook"), tests: "^TestLastRelease_", flags: list("-parallel=4"),
@@ -243,6 +246,10 @@ var releaseGroups = []group{
 	longer("sql-long", "integration/sqlcheck", "^TestLogic_", logicFlags()...),
 	longer("sql-long", "integration/e2e/sql", "^TestServe_ViewsComeAndGo", "-sql.views=100"),
 	longer("sql-long", "integration/e2e/sql", "^TestGenerated_", "-sql.queries=100"),
+	{
+		name: "soak", tier: release, packages: list("integration/e2e/soak"), tests: "^TestSoak$", variant: true, needs: soakNeeds,
+		env: slices.Concat(patient, list("HOLDFAST_TEST_SOAK_TIME=1h")), limit: longRun,
+	},
 	{
 		name: "matrix", tier: release, packages: list("integration/e2e/backends"), tests: "^TestBackends_Matrix$", variant: true,
 		needs: storages, env: list("HOLDFAST_TEST_MATRIX=1"),
