@@ -109,7 +109,7 @@ type State struct {
 	// DiskMaxSize limits the disk space for the files of jobs. If DiskMaxSize is 0, the limit is derived from the free disk space.
 	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/limits.md."`
 	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Spare copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/sizing.md."`
-	HardLinks   bool            `key:"state.hard-links" default:"true" about:"Share the files of rocksdb with a checkpoint directory on the same file system. false: keep separate copies. See docs/reference/storage.md."`
+	HardLinks   bool            `key:"state.hard-links" default:"false" about:"Share the files of rocksdb with a checkpoint directory on the same file system. --local turns it on. See docs/reference/storage.md."`
 	// MemoryBudget limits the memory that jobs may use on the node. If MemoryBudget is 0, the budget is derived from the Go heap
 	// size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`

@@ -34,6 +34,8 @@ type Cluster struct {
 	// NoCheckpointDir stops the nodes from using CheckpointDir as the default checkpoint directory. A job without storage settings
 	// then keeps its state in the log.
 	NoCheckpointDir bool
+	// HardLinks lets the nodes share files between their state and its checkpoints, unless the user has configured that.
+	HardLinks bool
 
 	mu     sync.Mutex
 	nodes  []Node

@@ -25,13 +25,17 @@ func (c *Cluster) ownRoot(name string) string {
 	return url
 }
 
-// checkpointEnv returns the variable that gives a node the cluster's checkpoint directory, unless the user has configured another one.
-func (c *Cluster) checkpointEnv() []string {
-	const key = "execution.checkpointing.dir"
-	if c.NoCheckpointDir || config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()}).IsSet(key) {
-		return nil
+// checkpointEnv returns the variables that say where and how a node stores checkpoints, except those that the user has configured.
+func (c *Cluster) checkpointEnv() (env []string) {
+	const dirKey, linksKey = "execution.checkpointing.dir", "state.hard-links"
+	given := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()})
+	if !c.NoCheckpointDir && !given.IsSet(dirKey) {
+		env = append(env, config.Variable(dirKey)+"="+c.CheckpointDir())
 	}
-	return []string{config.Variable(key) + "=" + c.CheckpointDir()}
+	if c.HardLinks && !given.IsSet(linksKey) {
+		env = append(env, config.Variable(linksKey)+"=true")
+	}
+	return env
 }
 
 // checkRoot refuses a URL that is not a valid storage root. It also refuses a URL with a comma, which a node would read as two

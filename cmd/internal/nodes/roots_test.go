@@ -57,3 +57,20 @@ func TestSavepointDir_OfAPathThatIsNoURL(t *testing.T) {
 		t.Error("the test is about a comma")
 	}
 }
+
+func TestHardLinks_AreOnlyADefault(t *testing.T) {
+	const variable = "HOLDFAST_STATE_HARD_LINKS"
+	c := cluster(t, 1, "serve")
+	links := func() bool { return slices.Contains(c.checkpointEnv(), variable+"=true") }
+	if links() {
+		t.Error("the nodes of a cluster get hard links unasked")
+	}
+	c.HardLinks = true
+	if !links() {
+		t.Error("a private node gets no hard links")
+	}
+	t.Setenv(variable, "false")
+	if links() {
+		t.Error("the user's setting is overridden")
+	}
+}

@@ -29,8 +29,7 @@ func TestChaos(t *testing.T) {
 	}
 	harness.RequireEnv(t, harness.EnvBin)
 	t.Logf("seed %d (HOLDFAST_TEST_SEED)", seed)
-	// Without links the nodes download, as on separate machines.
-	x := chaos.Start(t, seed, harness.Sink(), shopSecret, "HOLDFAST_STATE_HARD_LINKS=false")
+	x := chaos.Start(t, seed, harness.Sink(), shopSecret)
 	stop := x.Feed.Flow(30, 150*time.Millisecond) // with a request for each record the brokers would take a core
 	query := startSQLJob(t, x.C, seed)
 	large := chaos.StartLarge(x)

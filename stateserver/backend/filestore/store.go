@@ -116,11 +116,10 @@ func Open(cfg Config) (*Store, error) {
 		path := filepath.Join(cfg.Dir, f.Name())
 		sum, _ := hex.DecodeString(f.Name())
 		hash, ok := HashOf(sum)
-		ok = ok && (!cfg.NoLinks || !isLinked(path))
 		if info, err := f.Info(); ok && err == nil && path == s.pathOf(hash) {
 			s.entryOf(hash, info.Size()).path = path
 		} else if err := os.RemoveAll(path); err != nil {
-			return nil, fmt.Errorf("remove an unusable copy of a checkpoint file: %w", err)
+			return nil, fmt.Errorf("remove an unfinished copy of a checkpoint file: %w", err)
 		}
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())

@@ -136,7 +136,11 @@ func TestLinks_TurnedOff(t *testing.T) {
 	d.checkpoint(s, 1, true)
 	require.NoError(t, s.Close())
 	d.writer.store.Close()
-	h := newHostWith(t, filestore.Config{Dir: d.writer.copies, NoLinks: true})
+	restarted := newHostWith(t, filestore.Config{Dir: d.writer.copies, NoLinks: true})
+	if copies, err := os.ReadDir(restarted.copies); len(copies) == 0 {
+		t.Fatalf("a start has dropped the copies that have another name (%v)", err)
+	}
+	h := newHostWith(t, filestore.Config{Dir: t.TempDir(), NoLinks: true})
 	h.room.Store(true)
 	require.NoError(t, d.restoreOn(h))
 	d.expectStored(2, d.dir, h.copies)

@@ -141,6 +141,7 @@ func (a *App) startLocal(ctx context.Context, binary string, p PrivateNode) (*no
 		return nil, err
 	}
 	c.Bound = true
+	c.HardLinks = true
 	c.Flags = append(c.Flags, p.Flags...)
 	if p.Metrics != "" {
 		c.Flags = append(c.Flags, "--metrics-listen", p.Metrics)
