@@ -114,7 +114,19 @@ func TestVerify_DecidesViewsThatNumberTheirRowsInNoOrder(t *testing.T) {
 	r.tamper("numbered", "n = 3 - n")
 	r.verify("serve-shop", 0, "numbered equals")
 	r.tamper("numbered", "n = 1")
-	r.verify("serve-shop", 5, "numbered cannot be compared: only the numbers")
+	r.verify("serve-shop", 1, "numbered differs", "note: only the numbers")
 	r.tamper("numbered", "cents = -1 WHERE id = 7")
 	r.verify("serve-shop", 1, "numbered differs", "1 missing, 1 extra")
+}
+
+// Q131: release 0.5.0 has exited with 1 here, and a monitor may ignore the code 5.
+func TestVerify_FailsForAnIncrementalViewThatMayHaveTies(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.run("%s", ledger)
+	r.serve()
+	r.declare(served{"largest": "SELECT id, cents FROM entries ORDER BY cents DESC LIMIT 3"})
+	r.awaitServed()
+	r.tamper("largest", "cents = -1 WHERE id = 100")
+	r.verify("serve-shop", 1, "largest differs", "extra    (100,-1)", "note: the query depends on an order")
 }
