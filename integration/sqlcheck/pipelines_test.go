@@ -36,7 +36,11 @@ func TestPipelines_EqualPostgreSQLRowByRow(t *testing.T) {
 				if leftToSink || p.NeedsKey && strings.HasPrefix(target, "plain") {
 					continue
 				}
-				all = append(all, d.startPipeline(p, topics, "INSERT INTO "+target+" "+p.Query, 1000*seed+uint64(len(all))))
+				declared := topics
+				if strings.HasPrefix(target, "keyed") && strings.HasSuffix(p.Query, "DISTINCT ON (id) id, v, s FROM r") {
+					declared += `SET "sql.state-ttl" = '1 h';` // otherwise such a target may get any row of a key
+				}
+				all = append(all, d.startPipeline(p, declared, "INSERT INTO "+target+" "+p.Query, 1000*seed+uint64(len(all))))
 			}
 		}
 		for round := range rounds {

@@ -23,7 +23,7 @@ func TestNeedsLaterNodes(t *testing.T) {
 func TestPlansOfEvents_NeedTheirVersion(t *testing.T) {
 	for statement, want := range map[string]bool{
 		"INSERT INTO t SELECT k, k FROM e": false, "SELECT k, count(*) FROM e GROUP BY k": false,
-		"INSERT INTO t SELECT k, k FROM e ON CONFLICT DO NOTHING": true, "SELECT DISTINCT ON (k) * FROM e": true, "SELECT k, now() FROM e": true,
+		"INSERT INTO t SELECT k, k FROM e ON CONFLICT DO NOTHING": true, "SELECT DISTINCT ON (k) * FROM e ORDER BY k, now()": true, "SELECT k, now() FROM e": true,
 		"ALTER FOREIGN TABLE e OPTIONS (tombstones 'ignore'); TABLE e": true,
 		"SELECT last_value(k) FROM e":                                  true, "SELECT max_by(k, at) FROM e": true, `SET "sql.state-ttl" = '1 h'; SELECT DISTINCT k FROM e`: true,
 	} {

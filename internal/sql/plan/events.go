@@ -95,11 +95,12 @@ func (b *builder) takesFirstCopy(top logical.Top, in *facts) bool {
 		return false
 	}
 	_, order := partition(top.Order, func(k *planv1.SortKey) bool { return slices.Contains(top.Keys(), int(k.Column)) })
+	byArrival := b.byArrival && !b.script.FormerEvents
 	if len(order) == 0 {
-		return !b.script.FormerEvents
+		return byArrival
 	}
 	first := in.columns[order[0].Column]
-	return !order[0].Descending && (first.isProcessingTime || first.isOffset && b.byOffset && !b.script.FormerEvents)
+	return !order[0].Descending && (first.isProcessingTime || first.isOffset && byArrival)
 }
 
 func (f *facts) ofFirstCopy(n *logical.Node, top logical.Top, in *facts) {
@@ -113,7 +114,7 @@ func (f *facts) ofFirstCopy(n *logical.Node, top logical.Top, in *facts) {
 func (b *builder) readerOf(o *logical.Output) reader {
 	r := reader{final: onlyAppends(o) || o.DoNothing != nil}
 	hasRepeatedKeys := len(o.Table.Key) > 0 && o.Query.Any(logical.Is[logical.Top]) && !earlyFacts(o.Query).isUnique(setOf(ints(o.Table.Key)))
-	r.byOffset = r.final || hasRepeatedKeys || b.script.TimeToLive > 0
+	r.byArrival = r.final || hasRepeatedKeys || b.script.TimeToLive > 0
 	return r
 }
 

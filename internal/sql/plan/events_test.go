@@ -4,7 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
 const eventTables = `
@@ -84,6 +86,26 @@ func TestEvents_UsualSpellingsArePlanned(t *testing.T) {
 			t.Errorf("%s: %v", c[0], err)
 		} else if said := plan.Explain(s.Plan) + strings.Join(s.Warnings, "\n"); !strings.Contains(said, c[1]) {
 			t.Errorf("%s\ngives\n%s\nwant %q", c[0], said, c[1])
+		}
+	}
+}
+
+// planEvents plans a statement over eventTables. With `former`, it does so as release 0.5.0 did.
+func planEvents(t *testing.T, statement string, former bool) *planv1.Plan {
+	t.Helper()
+	r := request(t, eventTables+statement)
+	r.FormerModes = former
+	s, err := plan.Compile(t.Context(), r)
+	require.NoError(t, err)
+	return s.Plan
+}
+
+// Rule Q162.
+func TestFirstCopy_ChangesNoPlanThatServedItsTarget(t *testing.T) {
+	for _, target := range []string{"INSERT INTO keyed ", "CREATE MATERIALIZED VIEW v AS ", ""} {
+		statement := target + "SELECT DISTINCT ON (id) id, body FROM e"
+		if got, want := plan.Explain(planEvents(t, statement, false)), plan.Explain(planEvents(t, statement, true)); got != want {
+			t.Errorf("%s\ngives\n%s\nwant\n%s", statement, got, want)
 		}
 	}
 }

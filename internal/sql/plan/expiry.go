@@ -183,7 +183,7 @@ func (b *builder) emitInput(n *logical.Node, side int) (stream, error) {
 	b.isStateful = b.isStateful || !isStep(n)
 	if isLookup(n) {
 		b.final = side == 0
-		b.byOffset = b.final
+		b.byArrival = b.final
 		b.isLookup = b.isLookup || side == 1
 	}
 	return b.emit(n.Inputs[side])

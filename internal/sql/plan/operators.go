@@ -40,8 +40,8 @@ type builder struct {
 type reader struct {
 	// final is set if they should only append.
 	final bool
-	// byOffset is set if an order by offset should count as the order of arrival (rule Q162).
-	byOffset bool
+	// byArrival is set if no order, or an order by offset, should count as the order of arrival (rule Q162).
+	byArrival bool
 	// isStateful is set if an operator stores them, and so needs all their retractions. isLookup is set if they are the table of a lookup.
 	isStateful, isLookup bool
 }
