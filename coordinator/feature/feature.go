@@ -123,7 +123,7 @@ const (
 	WiderViews   Feature = 14 // a plan delegates under any settings, inlines the queries of functions, and reads partitions one by one
 
 	WindowSummaries   Feature = 14 // a window function stores summaries of its partitions
-	EndedRollbacks    Feature = 14 // a job with builds does not keep the state that it has taken over
+	EndedRollbacks    Feature = 14 // a SQL job whose views have changed does not keep the state that it has taken over
 	RemovedPartitions Feature = 14 // a SQL job removes the rows of a dropped partition without reading its table again
 
 	FileLists Feature = 14 // a checkpoint's manifest lists the files of a chain once

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/lists"
@@ -150,14 +152,23 @@ func (k *keeper) observeBuilds(ctx context.Context, d *holdfastv1.JobDescription
 	seen.Builds = k.describeBuilds(d, rows)
 }
 
-// settle forgets the earlier generation of a job with builds once this one has written, since there is no way back to it.
+// settle forgets the earlier generation of a job with builds once this one has written. It frees that generation's state only if
+// a rollback to it would be refused anyway.
 func (k *keeper) settle(ctx context.Context, d *holdfastv1.JobDescription) {
 	if k.plan.buildGate() != nil && k.report.HasSettled && !k.hasSettled && !hasCandidate(d) {
 		k.hasSettled = true
 		k.node.Planned().Forget(ctx, k.name)
 		k.hasUnusedSlot = k.keepsUnusedSlot(d)
+		k.hasNoWayBack = k.service.CheckRollback(k.previousSpec(), d.GetSpec()) != nil
 	}
-	if k.hasSettled {
+	if k.hasNoWayBack {
 		k.node.Planned().EndRollback(ctx, k.jobID)
 	}
+}
+
+// previousSpec returns the specification of the generation that the active one has replaced, or nil.
+func (k *keeper) previousSpec() *holdfastv1.JobSpec {
+	return fromView(k.node, func(view *coordinator.View) *holdfastv1.JobSpec {
+		return proto.CloneOf(view.JobRecord(view.JobRecord(k.jobID).GetReplacesJobId()).GetSpec())
+	})
 }

@@ -3,11 +3,13 @@ package sqljob
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
 )
 
 // formerRequests returns the other ways in which a job's script may have been planned, beginning with the closest (rule Q115).
@@ -43,6 +45,29 @@ func compileFitting(ctx context.Context, r plan.Request, fits func(*planv1.Plan)
 		}
 	}
 	return script, err
+}
+
+// hasFormerMode reports whether a view is recomputed by the rules of release 0.5.0.
+func hasFormerMode(v plan.View) bool { return v.Query != nil && !v.Query.WiderRules }
+
+// keepsMode reports whether the next build of a view must be planned by the rules of release 0.5.0 (rule Q133).
+func (k *keeper) keepsMode(v pgdeclare.View) bool {
+	isFormer := func(b build) bool { return b.view.ID == v.ID && b.view.Version == v.Version && hasFormerMode(b.mode) }
+	return v.Mode != bind.Incremental && slices.ContainsFunc(k.builds, isFormer)
+}
+
+// compileKeepingModes is compile for a repair of the plan `old`. It changes the mode of no view, if that is possible (rule Q133).
+func (x *submission) compileKeepingModes(ctx context.Context, old, earlier *stored) (*stored, error) {
+	if slices.ContainsFunc(plan.Views(old.plan), hasFormerMode) {
+		x.keepsModes = true
+		next, err := x.compile(ctx, earlier)
+		x.keepsModes = false
+		needsWiderRules := errors.As(err, new(*refusal.Error)) || next != nil && checkModes(next, old) != nil
+		if !needsWiderRules {
+			return next, err
+		}
+	}
+	return x.compile(ctx, earlier)
 }
 
 // closestPlans returns the plan with which each view of a script would amend `base`. That is the plan of an earlier release if it changes less.

@@ -37,7 +37,7 @@ type formsChoice struct {
 func (c formsChoice) apply(r plan.Request, clusterVersion uint32) plan.Request {
 	r.FormerEdition = cmp.Or(c.asked, c.kept, c.node, c.ended) == forms040 || !feature.SQLAnyView.EnabledAt(clusterVersion)
 	r.FormerInference = r.FormerEdition && cmp.Or(c.asked, c.node) == forms040
-	r.FormerModes = !feature.WiderViews.EnabledAt(clusterVersion)
+	r.FormerModes = r.FormerModes || !feature.WiderViews.EnabledAt(clusterVersion)
 	return r
 }
 

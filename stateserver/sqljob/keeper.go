@@ -98,6 +98,8 @@ type generation struct {
 	visit
 	// hasSettled is set once a checkpoint has been written. hasUnusedSlot is then the result of keepsUnusedSlot.
 	hasSettled, hasUnusedSlot bool
+	// hasNoWayBack is set if the job has settled, and its state does not fit the plan of the previous generation.
+	hasNoWayBack bool
 }
 
 func (k *keeper) run(ctx context.Context) {

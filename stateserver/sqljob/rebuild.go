@@ -49,6 +49,7 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 		}
 		for _, q := range o.GetSource().GetRecomputation().GetQueries() {
 			q.Reasons, q.Periodic = nil, ""
+			q.WiderRules = false
 		}
 		if t := o.TimeToLive; t != nil {
 			t.LengthMs = 0

@@ -71,7 +71,7 @@ func (x *submission) repair(ctx context.Context, old *stored, t supervisor.Troub
 		continued = nil
 	}
 	if x.request.GetText() != "" {
-		if next, err = x.compile(ctx, continued); next == nil {
+		if next, err = x.compileKeepingModes(ctx, old, continued); next == nil {
 			return false, err
 		}
 		next.script.Digest = old.script.Digest

@@ -74,6 +74,7 @@ func (s *scriptViews) plan(ctx context.Context, v pgdeclare.View, _ []*planv1.Pl
 	}
 	err = s.k.withSubmission(ctx, func(ctx context.Context, x *submission) error {
 		x.repairs = true
+		x.keepsModes = s.k.keepsMode(v)
 		one, err := x.planAlone(ctx, x.request, s.statements[v.ID])
 		if err != nil {
 			return err

@@ -112,7 +112,7 @@ func (s *servedViews) plan(ctx context.Context, v pgdeclare.View, beside []*plan
 	if s.registry() == nil {
 		return plan.Addition{}, errAway
 	}
-	s.declared.FormerModes = !feature.WiderViews.EnabledAt(s.k.node.Link().ClusterVersion())
+	s.declared.FormerModes = s.k.keepsMode(v) || !feature.WiderViews.EnabledAt(s.k.node.Link().ClusterVersion())
 	a, err := s.declared.Plan(ctx, v, beside)
 	if err != nil {
 		return a, err

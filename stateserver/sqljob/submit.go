@@ -35,6 +35,8 @@ type submission struct {
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
 	forms            formsChoice
+	// keepsModes is set while views are planned by the rules of release 0.5.0.
+	keepsModes bool
 	// `grafts` is set if the new plan continues a part of the current one. `added` then has the plan of each new view of a script.
 	grafts bool
 	added  []*stored
@@ -151,7 +153,7 @@ func (x *submission) run(ctx context.Context) error {
 func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
 	return x.forms.apply(plan.Request{
 		Text: r.GetText(), Job: x.response.Name, Database: r.GetDatabase(), Directory: r.GetDirectory(), Catalog: x.catalog, Mode: r.GetSettings()[bind.ModeSetting],
-		Overrides: r.GetSettings(),
+		Overrides: r.GetSettings(), FormerModes: x.keepsModes,
 	}, x.node.Link().ClusterVersion())
 }
 

@@ -45,6 +45,7 @@ func (b *binder) openDelegation() {
 	if !ok {
 		return
 	}
+	b.script.HasWiderRules = b.script.HasWiderRules || printsOtherwise
 	stored := map[string]string{}
 	maps.Copy(stored, b.home.database.Info().Settings)
 	stored["TimeZone"] = cmp.Or(b.script.Session.TimeZone, "UTC")

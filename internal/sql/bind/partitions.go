@@ -20,6 +20,7 @@ func (b *binder) readsPartitions(t *foreignTable) bool {
 
 // partitionRows is tableRows for such a table.
 func (b *binder) partitionRows(t *foreignTable, name tableName, only bool, offset int32) (*relation, error) {
+	b.script.HasWiderRules = true
 	q := &query{names: namesOf(t.Columns)}
 	branches, err := b.appendPartitions(nil, t, q.names, offset)
 	if err != nil {

@@ -113,6 +113,7 @@ func (b *binder) rowsOf(c *queryCall) (*relation, error) {
 		}
 	}
 	b.script.InlinesQueries = true
+	b.script.HasWiderRules = true
 	return r, nil
 }
 

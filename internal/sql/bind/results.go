@@ -112,7 +112,7 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	}
 	q.node.AddReader()
 	q.materialized = true
-	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location})
+	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location, Statement: b.offset})
 }
 
 // queryOf binds the query of a materialized view in the view's mode.

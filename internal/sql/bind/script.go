@@ -80,6 +80,8 @@ type Script struct {
 	Obstacles *Obstacles
 	// InlinesQueries is set if the script has the query of a database's function in place of a call.
 	InlinesQueries bool
+	// HasWiderRules is set if the script may depend on rules Q130 to Q132, which Request.FormerModes turns off.
+	HasWiderRules bool
 	// FormerPlan is as in the Request.
 	FormerPlan bool
 	// FormerEvents is set if a script that release 0.5.0 accepted must get the operators and keys of that release.

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -98,6 +100,30 @@ func planEvents(t *testing.T, statement string, former bool) *planv1.Plan {
 	s, err := plan.Compile(t.Context(), r)
 	require.NoError(t, err)
 	return s.Plan
+}
+
+// Rule Q174.
+func TestTwins_ChangeNoColumnOrKeyOfAView(t *testing.T) {
+	const windows = " FROM tumble(e, at, '1 h') WHERE at IS NOT NULL GROUP BY window_start, window_end"
+	const bounds = "(SELECT window_start, window_end" + windows + ")"
+	for _, query := range []string{
+		"SELECT window_start, count(*)" + windows,
+		"SELECT window_start, window_end, count(*)" + windows,
+		"SELECT * FROM " + bounds + " a (s, e) JOIN " + bounds + " b (t, f) ON s = t",
+	} {
+		resultOf := func(former bool) *planv1.Result {
+			operators := planEvents(t, "CREATE MATERIALIZED VIEW v AS "+query, former).Operators
+			return operators[len(operators)-1].GetGate().Results[0]
+		}
+		got, want := resultOf(false), resultOf(true)
+		if !want.Unique { // the hash is then that of the key, so the gate need not count rows
+			want.Unique = true
+			want.Key = []uint32{0}
+		}
+		if !proto.Equal(got, want) {
+			t.Errorf("%s\nhas the result %v\nwant %v", query, got, want)
+		}
+	}
 }
 
 // Rule Q162.

@@ -67,7 +67,7 @@ func resultOf(o *logical.Output, f *facts) (*planv1.Result, error) {
 	case t.Endpoint.Connector == logical.Stream:
 		return r, completeForProgram(r, o, f)
 	case o.Owned:
-		chooseKey(r, f)
+		chooseKey(r, o, f)
 	case len(t.Key) > 0:
 		r.Unique = f.isUnique(setOf(ints(t.Key)))
 	case !f.appends && !f.ends && onlyAppends(o):
@@ -84,17 +84,18 @@ var changingHints = map[string]string{
 	logical.Filesystem: "set the option changelog to get rows with weights",
 }
 
-// chooseKey chooses the primary key of a materialized view.
-func chooseKey(r *planv1.Result, f *facts) {
+// chooseKey chooses the primary key of a materialized view. Its table has the same columns as in release 0.5.0 (rule Q174).
+func chooseKey(r *planv1.Result, o *logical.Output, f *facts) {
+	all, needsTwins := resultKeys(o, f)
 	r.Surrogate = true
-	r.Unique = len(f.keys) > 0
+	r.Unique = len(all) > 0
 	if !r.Unique {
 		return
 	}
-	keys, _ := partition(f.keys, func(key columnSet) bool { return every(key, f.isNotNull) && fitsIndex(key, r.Columns, f) })
-	r.Surrogate = len(keys) == 0
+	keys, _ := partition(all, func(key columnSet) bool { return every(key, f.isNotNull) && fitsIndex(key, r.Columns, f) })
+	r.Surrogate = len(keys) == 0 || needsTwins || o.WasRecomputed
 	if r.Surrogate {
-		keys = f.keys
+		keys = all
 	}
 	r.Key = uints(slices.MinFunc(keys, func(a, b columnSet) int { return len(a) - len(b) }))
 	for _, i := range r.Key {

@@ -28,7 +28,8 @@ func completeForProgram(r *planv1.Result, o *logical.Output, f *facts) error {
 	case len(r.Key) > 0:
 		r.Unique = f.isUnique(setOf(ints(r.Key)))
 	case changes && len(f.keys) > 0 && !isDirect(o, f):
-		r.Key = uints(slices.MinFunc(f.keys, func(a, b columnSet) int { return len(a) - len(b) }))
+		keys, _ := resultKeys(o, f)
+		r.Key = uints(slices.MinFunc(keys, func(a, b columnSet) int { return len(a) - len(b) }))
 		r.Unique = true
 		r.Surrogate = len(r.Key) == 0
 	case f.appends || f.ends:

@@ -17,6 +17,14 @@ func (f *facts) findTwin(list []int, column int) int {
 	return slices.IndexFunc(list, func(other int) bool { return other >= 0 && f.columns[other].twin == f.columns[column].twin })
 }
 
+// resultKeys returns the keys from which a result may choose. Those that need twins count only if there is no other (rule Q174).
+func resultKeys(o *logical.Output, f *facts) (keys []columnSet, needsTwins bool) {
+	if plain := earlyFacts(o.Query).keys; len(plain) > 0 {
+		return plain, false
+	}
+	return f.keys, true
+}
+
 // findTwins marks the timestamps of a projection that determine each other, as the bounds of a window do (rule Q167).
 func (f *facts) findTwins(n *logical.Node, in *facts) {
 	var cores []*planv1.Expr

@@ -2224,6 +2224,8 @@ type Query struct {
 	Periodic string `protobuf:"bytes,4,opt,name=periodic,proto3" json:"periodic,omitempty"`
 	// Why the view is not incremental.
 	Reasons []string `protobuf:"bytes,5,rep,name=reasons,proto3" json:"reasons,omitempty"`
+	// Set if the planner has had the rules of cluster version 14. Otherwise the view stays recomputed until its user asks for a new plan.
+	WiderRules bool `protobuf:"varint,6,opt,name=wider_rules,json=widerRules,proto3" json:"wider_rules,omitempty"`
 	// Set if the query runs as the owner of a declared view.
 	Declaration   *Declaration `protobuf:"bytes,100,opt,name=declaration,proto3" json:"declaration,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2293,6 +2295,13 @@ func (x *Query) GetReasons() []string {
 		return x.Reasons
 	}
 	return nil
+}
+
+func (x *Query) GetWiderRules() bool {
+	if x != nil {
+		return x.WiderRules
+	}
+	return false
 }
 
 func (x *Query) GetDeclaration() *Declaration {
@@ -5053,13 +5062,15 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\bsettings\x18\x04 \x03(\v2-.holdfast.plan.v1.Recomputation.SettingsEntryR\bsettings\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xcc\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xed\x01\n" +
 	"\x05Query\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12 \n" +
 	"\vdefinitions\x18\x02 \x03(\rR\vdefinitions\x12\x16\n" +
 	"\x06inputs\x18\x03 \x03(\rR\x06inputs\x12\x1a\n" +
 	"\bperiodic\x18\x04 \x01(\tR\bperiodic\x12\x18\n" +
-	"\areasons\x18\x05 \x03(\tR\areasons\x12?\n" +
+	"\areasons\x18\x05 \x03(\tR\areasons\x12\x1f\n" +
+	"\vwider_rules\x18\x06 \x01(\bR\n" +
+	"widerRules\x12?\n" +
 	"\vdeclaration\x18d \x01(\v2\x1d.holdfast.plan.v1.DeclarationR\vdeclaration\"x\n" +
 	"\vAssumptions\x12)\n" +
 	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\x12>\n" +
