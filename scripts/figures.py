@@ -57,6 +57,10 @@ def number(value: float) -> str:
     return f"{rounded:,.0f}" if rounded >= 10 else f"{rounded:#.2g}"
 
 
+def between(least: float, most: float) -> str:
+    return f"{number(least)}–{number(most)}"
+
+
 def cell(value: Any, unit: str) -> str:
     """A figure with its unit, and the least and the most of several rounds."""
     unit = "" if unit == "ratio" else " " + unit
@@ -64,40 +68,42 @@ def cell(value: Any, unit: str) -> str:
         return number(value) + unit
     text = number(value["median"]) + unit
     if value["rounds"] > 1:
-        text += f" ({number(value['min'])} to {number(value['max'])})"
+        text += f" ({between(value['min'], value['max'])})"
     return text
 
 
-def machines(results: dict[str, Any]) -> str:
-    """The machine, which must be the same for all results, its load, and the commits."""
-    described = {
-        f"{m['cores']} cores ({m['cpu']}, {m['os']}), {m['memory_bytes'] / 2**30:.3g} GiB of memory, {m['disk']}"
-        for m in (r["machine"] for r in results.values())
+def machine_name(machine: Any) -> str:
+    """The maker of the processor, such as AMD."""
+    return re.split(r"\W", machine["cpu"])[0]
+
+
+def machines() -> str:
+    """The machines of all results. Their names must tell them apart."""
+    found = [result(path.stem)["machine"] for path in FIGURES.glob("*.json") if path.stem != "table"]
+    rows = {
+        (machine_name(m), f"{m['cores']} cores of {m['cpu']}, {m['memory_bytes'] / 2**30:.3g} GiB of memory, {m['disk']}, {m['os']}")
+        for m in found
     }
-    if len(described) != 1:
-        raise SystemExit(f"docs/reference/figures has results of different machines: {'; '.join(sorted(described))}")
-    loads = [r["machine"]["load"] for r in results.values() if "load" in r["machine"]]
-    commits = " and ".join(sorted({r["commit"] for r in results.values()}))
-    load = f"; load average before the runs up to {max(loads):.1f}" if loads else ""
-    return f"Machine: {described.pop()}{load}. Measured at {commits}."
+    if len(dict(rows)) != len(rows):
+        raise SystemExit(f"docs/reference/figures has different machines of one name: {sorted(rows)}")
+    return markdown(["machine", "hardware"], [list(row) for row in sorted(rows)])
 
 
-def origin(name: str) -> str:
-    """Where a result was measured, with a link to it."""
-    return f"{machines({name: result(name)})} [Raw result](figures/{name}.json)."
+def origin(*names: str) -> str:
+    """Links to some results, with their machine, their commits and the highest load."""
+    results = [result(name) for name in names]
+    links = ", ".join(f"[{name}.json](figures/{name}.json)" for name in names)
+    machine = " and ".join(sorted({machine_name(r["machine"]) for r in results}))
+    commits = " and ".join(sorted({r["commit"] for r in results}))
+    loads = [r["machine"]["load"] for r in results if "load" in r["machine"]]
+    load = f", load {max(loads):.1f}" if loads else ""
+    return f"Source: {links} ({machine}, {commits}{load})."
 
 
 def table() -> str:
-    sections = json.loads((FIGURES / "table.json").read_text())
-    names = {row[1] for section in sections for row in section["rows"]}
-    results = {n: r for n in names if (r := result(n))}
-    lines = [machines(results), "", "| | median (least to most) | raw result |", "|---|---|---|"]
-    for section in sections:
-        rows = [row for row in section["rows"] if row[1] in results]
-        lines += [f"| **{section['title']}** | | |"] if rows else []
-        for what, name, path, unit in rows:
-            lines.append(f"| {what} | {cell(find(results[name], path), unit)} | [{name}](figures/{name}.json) |")
-    return "\n".join(lines)
+    rows = [row for row in json.loads((FIGURES / "table.json").read_text()) if result(row[1])]
+    figures = [[what, cell(find(result(name), path), unit)] for what, name, path, unit in rows]
+    return "\n\n".join([markdown(["", ""], figures), origin(*dict.fromkeys(row[1] for row in rows))])
 
 
 def jobs() -> str:
@@ -105,13 +111,13 @@ def jobs() -> str:
     rows = result("jobs")["rows"]
     figures = {
         "mean time of a checkpoint": lambda r: cell(r["checkpoint_mean_ms"], "ms"),
-        "one more job works after": lambda r: cell(r["one_more_job_ms"], "ms"),
-        "all jobs, started together, work after": lambda r: cell(r["all_work_ms"], "ms"),
-        "CPU time of all three nodes, in cores": lambda r: number(r["nodes_cores"]),
+        "start of one more job": lambda r: cell(r["one_more_job_ms"], "ms"),
+        "start of all jobs at once": lambda r: cell(r["all_work_ms"], "ms"),
+        "cores used by all three nodes": lambda r: number(r["nodes_cores"]),
         "memory of the largest node": lambda r: f"{r['resident_bytes'] / 2**20:.0f} MiB",
     }
-    lines = [origin("jobs"), "", "| jobs | " + " | ".join(f"{row['jobs']:,}" for row in rows) + " |", "|---|" + "---|" * len(rows)]
-    return "\n".join(lines + ["| " + " | ".join([what, *map(of, rows)]) + " |" for what, of in figures.items()])
+    head = ["jobs", *(f"{row['jobs']:,}" for row in rows)]
+    return "\n\n".join([markdown(head, [[what, *map(of, rows)] for what, of in figures.items()]), origin("jobs")])
 
 
 def markdown(head: list[str], rows: list[list[str]]) -> str:
@@ -140,7 +146,7 @@ def by_name(corner: str, columns: dict[str, dict[str, str]]) -> str:
 
 def by_row(columns: dict[str, dict[str, float]]) -> str:
     """A table with a line for each row of the benchmark."""
-    return by_name("row", {title: {row: number(value) for row, value in column.items()} for title, column in columns.items()})
+    return by_name("query", {title: {row: number(value) for row, value in column.items()} for title, column in columns.items()})
 
 
 def provenance(name: str) -> str:
@@ -164,10 +170,10 @@ def flink_ratios() -> str:
         for system in "go", "java":
             c = comparison(system, backend)
             cells = {f"`{r['row']}`": cell(r["ratio"] if backend == "better" else r["ratio"]["median"], "ratio") for r in c["rows"]}
-            cells["**worst row**"] = number(c["worst"]["ratio"]["median"])
+            cells["**worst query**"] = number(c["worst"]["ratio"]["median"])
             cells["**geometric mean**"] = number(c["mean"])
             columns[f"{NAMES[system]}, {title}"] = cells
-    return by_name("row", columns)
+    return by_name("query", columns)
 
 
 def flink_rates() -> str:
@@ -182,17 +188,17 @@ def flink_rates() -> str:
 def flink() -> str:
     """The headline rows in Go and Java, beside a warm Flink."""
     return "\n\n".join([
-        provenance("flink"),
-        "Holdfast's rate divided by Flink's. The first two columns take each system on its better backend for the row, and show the range of the\n"
-        "rounds. The others take both systems on the same backend.",
+        "This table divides Holdfast's rate by Flink's. In the first two columns, each system uses its faster backend for the query. In the\n"
+        "others, both use the same backend.",
         flink_ratios(),
-        "Events per core-second:",
+        "The rates in events per core-second are:",
         flink_rates(),
+        provenance("flink"),
     ])
 
 
 PYTHON_PEERS = "quix", "bytewax", "pathway"
-PYTHON_SYSTEMS = {"python": "", "python-sql": " with SQL on the nodes"}
+PYTHON_SYSTEMS = {"python": "", "python-sql": " in SQL"}
 
 
 def python() -> str:
@@ -203,7 +209,7 @@ def python() -> str:
         figures = {"Holdfast": rates(report, system)} | {f"against {NAMES[peer]}": against(report, system, peer) for peer in PYTHON_PEERS}
         for title, column in figures.items():
             columns.setdefault(title, {}).update({f"`{row}`{how}": value for row, value in column.items()})
-    return f"{provenance('python')}\n\n{by_row(columns)}"
+    return f"{by_row(columns)}\n\n{provenance('python')}"
 
 
 def benchmarks(name: str) -> dict[str, dict[str, float]]:
@@ -219,17 +225,17 @@ def queries(name: str) -> dict[str, dict[str, float]]:
 def sql() -> str:
     """The latency of a view, and the cost of a transaction."""
     latency, growth = benchmarks("sql")["Latency"], benchmarks("sql")["Growth"]
-    loads = {"light": "10 joined rows, 10 times a second", "full": "100 joined rows, without a pause"}
+    loads = {"light": "10 joined rows, 10 times a second", "full": "100 joined rows, continuously"}
     updates = {"orders": "orders", "hot-orders": "orders of the hot customer", "customers": "customers"}
     rows = [
         [title, *(f"{number(growth[f'{load}/{update}/small-ms'])} ms, × {number(growth[f'{load}/{update}/ratio'])}" for load in loads)]
         for update, title in updates.items()
     ]
     summary = (
-        f"At 40 commits a second, a commit reaches the view after {number(latency['s-median'])} s in the median, "
-        f"and 99 of 100 do within {number(latency['s-p99'])} s."
+        f"At 40 commits a second, the median latency from a commit to the view is {number(latency['s-median'])} s, "
+        f"and the 99th percentile is {number(latency['s-p99'])} s."
     )
-    return "\n\n".join([origin("sql"), markdown(["a transaction changes", *loads.values()], rows), summary])
+    return "\n\n".join([markdown(["a transaction changes", *loads.values()], rows), summary, origin("sql")])
 
 
 def sql_serve() -> str:
@@ -237,12 +243,12 @@ def sql_serve() -> str:
     measured = benchmarks("sql-serve")
     m = measured["Serve"] | measured["ServeLog"]
     rows = [
-        ["a commit reaches a healthy view: median, 99 of 100, slowest", ", ".join(cell(m[f"s-{k}"], "s") for k in ("median", "p99", "max"))],
-        ["connections: median, most", f"{m['connections-median']:.0f}, {m['connections-max']:.0f}"],
-        ["idle: the node and the database", cell(m["idle-percent"], "% of a core")],
-        ["idle: WAL", cell(m["idle-MB-hourly"], "MB an hour")],
+        ["latency of a healthy view: median, 99th percentile, maximum", ", ".join(cell(m[f"s-{k}"], "s") for k in ("median", "p99", "max"))],
+        ["connections: median, maximum", f"{m['connections-median']:.0f}, {m['connections-max']:.0f}"],
+        ["CPU of the idle node and database", cell(m["idle-percent"], "% of a core")],
+        ["WAL of an idle job", cell(m["idle-MB-hourly"], "MB an hour")],
     ]
-    return "\n\n".join([origin("sql-serve"), markdown(["", ""], rows)])
+    return "\n\n".join([markdown(["", ""], rows), origin("sql-serve")])
 
 
 def sql_modes() -> str:
@@ -258,13 +264,14 @@ def sql_modes() -> str:
     rows = []
     for name, title in views.items():
         m = measured[name]
-        factor = f"× {number(m['ratio'])} ({number(m['ratio-p25'])} to {number(m['ratio-p75'])})"
+        factor = f"× {number(m['ratio'])} ({between(m['ratio-p25'], m['ratio-p75'])})"
         rows.append([title, cell(m["small-idle-ms"], "ms"), cell(m["small-ms"], "ms"), factor])
     summary = (
-        f"By the database's log over 40 seconds, a recomputed view whose table keeps changing takes {measured['jobs1']['share']:.3f} of one "
-        f"connection's time. Two such jobs together take {measured['jobs2']['share']:.3f}. `sql.recompute.share` is 0.1."
+        f"A recomputed view whose table keeps changing uses {measured['jobs1']['share']:.1%} of one connection's time. Two such jobs together use "
+        f"{measured['jobs2']['share']:.1%},\nwhere `sql.recompute.share` allows 10%. That is from 40 seconds of the database's log, "
+        "taken under other load with the machine\nand commit of [served views](#served-views)."
     )
-    return "\n\n".join([origin("sql-modes"), markdown(["view", "without a change", "10,000 rows", "100,000 rows"], rows), summary])
+    return "\n\n".join([markdown(["view", "without a change", "10,000 rows", "100,000 rows"], rows), origin("sql-modes"), summary])
 
 
 def languages() -> str:
@@ -278,21 +285,21 @@ def languages() -> str:
         rows.append([
             NAMES[language],
             f"{number(failover['s-median'])} s ({number(failover['s-longest'])})",
-            cell(idle["%-added"], "% of a core"),
+            f"{number(idle['%-added'])}%",
             cell(restore["core-s-restored"] / restore["core-s-new"], "times"),
         ])
-    return "\n\n".join([origin("languages"), markdown(["", "host killed: median (longest)", "idle", "restored"], rows)])
+    return "\n\n".join([markdown(["", "host killed: median (longest)", "idle, of one core", "restored"], rows), origin("languages")])
 
 
-SICK_JOBS = NAMES | {"sql": "SQL", "view": "a served view", "wide-view": "a served view at parallelism 3"}
-SICK_ROLES = {"host": "host", "leader-and-host": "host and leader"}
+SICK_JOBS = NAMES | {"sql": "SQL", "view": "served view", "wide-view": "served view, parallelism 3"}
+SICK_ROLES = {"host": "", "leader-and-host": " (leader)"}
 # What happens to the node, and the goal for the median pause in seconds.
 SICK_FAULTS = {
     "killed": ("is killed", 3),
     "frozen": ("is frozen", 6),
-    "isolated": ("is cut off from the other nodes", 6),
-    "deaf": ("cannot be called by the other nodes", 6),
-    "mute": ("cannot call the other nodes", 6),
+    "isolated": ("is cut off from other nodes", 6),
+    "deaf": ("accepts no connections from other nodes", 6),
+    "mute": ("cannot connect to other nodes", 6),
     "no-clients": ("is cut off from the workers", 6),
     "split": ("is cut off from the other follower", 6),
     "service-hangs": ("gets no answer from the broker or database", 15),
@@ -314,10 +321,10 @@ def sick_node() -> str:
         what, goal = SICK_FAULTS[fault]
         worst[goal] = max(worst[goal], m["s-median"])
         pause = {"rounds": 5, "median": m["s-median"], "min": m["s-shortest"], "max": m["s-longest"]}
-        rows.append([what, SICK_ROLES[role], SICK_JOBS[job], cell(pause, "s"), f"{goal} s"])
-    kill, silence, resource = (f"{cell(worst[goal], 's')} for {kind}" for goal, kind in SICK_KINDS.items())
+        rows.append([what + SICK_ROLES[role], SICK_JOBS[job], cell(pause, "ratio")])
+    kill, silence, resource = (f"{cell(worst[goal], 's')} for {kind} (goal: {goal} s)" for goal, kind in SICK_KINDS.items())
     summary = f"The worst medians are {kill}, {silence}, and {resource}."
-    return "\n\n".join([origin("sick-node"), markdown(["the node", "its role", "job", "pause: median (least to most)", "goal"], rows), summary])
+    return "\n\n".join([markdown(["the node", "job", "median pause in seconds"], rows), summary, origin("sick-node")])
 
 
 def races(name: str) -> dict[str, tuple[dict[str, float], dict[str, float]]]:
@@ -344,7 +351,7 @@ def race_table(name: str) -> str:
 
     def rate(turn: dict[str, float]) -> str:
         laps = timed_laps(turn)
-        return f"{number(turn[RACE_RATE] / 1000)} ({number(min(laps) / 1000)} to {number(max(laps) / 1000)})"
+        return f"{number(turn[RACE_RATE] / 1000)} ({between(min(laps) / 1000, max(laps) / 1000)})"
 
     each = race_ratios(name)
     rows = [[query, rate(ours), rate(theirs), number(each[query])] for query, (ours, theirs) in races(name).items()]
@@ -414,7 +421,7 @@ def sql_large() -> str:
         ["peak memory", large_size("peak")],
     ]
     count = "One round" if len(rounds) == 1 else f"Median of {len(rounds)} rounds"
-    return "\n\n".join([f"{origin('sql-large')} {count}.", markdown(["", ""], others), markdown(head, events)])
+    return "\n\n".join([markdown(head, events), markdown(["", ""], others), f"{origin('sql-large')} {count}."])
 
 
 def sql_small_node() -> str:
@@ -425,17 +432,19 @@ def sql_small_node() -> str:
         f"transactions a second, the view is current within {number(m['writes-lag-s'])} s.\nThe node's memory peaks at {number(m['peak-MiB'])} MiB, "
         f"and its state and checkpoints take {number(m['disk-MiB'] / 1024)} GiB of disk."
     )
-    return "\n\n".join([origin("sql-small-node"), summary])
+    return "\n\n".join([summary, origin("sql-small-node")])
 
 
 def sql_asof() -> str:
     """An as-of join beside Flink's temporal join."""
     if races("sql-asof"):
-        return "\n\n".join([origin("sql-asof"), "The method is that of Nexmark.", race_table("sql-asof")])
+        return "\n\n".join(["The method is that of [Nexmark](#nexmark-in-sql).", race_table("sql-asof"), origin("sql-asof")])
     m = benchmarks("sql-asof")["join"]  # a result that has only medians
-    row = [*(number(m[system] / 1000) for system in ("holdfast", "hashmap")), number(m["ratio"])]
-    method = f"This is the median of three laps of {number(m['events/lap'])} records after a warm-up, with a checkpoint every second."
-    return "\n\n".join([origin("sql-asof"), method, markdown(["Holdfast", "Flink, heap", "ratio"], [row])])
+    summary = (
+        f"Holdfast joins {number(m['holdfast'])} records per core-second and Flink {number(m['hashmap'])}, a ratio of {number(m['ratio'])}. "
+        f"These are the medians of three laps\nof {number(m['events/lap'])} records, after a warm-up and with a checkpoint every second."
+    )
+    return "\n\n".join([summary, origin("sql-asof")])
 
 
 def sql_nexmark() -> str:
@@ -449,7 +458,7 @@ def sql_nexmark() -> str:
         f"and {number(min(cautious))}.\nIn a separate run over {number(checked['events'])} events, the two systems agree on all "
         f"{checked['rows']:,.0f} rows of their results."
     )
-    return "\n\n".join([origin("sql-nexmark"), summary, race_table("sql-nexmark")])
+    return "\n\n".join([summary, race_table("sql-nexmark"), origin("sql-nexmark")])
 
 
 def tpch() -> str:
@@ -460,9 +469,9 @@ def tpch() -> str:
     rows = [[query, cell(m["refresh-s"], "s"), number(m["first/refresh"]), f"1/{number(m['refresh/transaction'])}"] for query, m in measured.items()]
     summary = (
         f"At scale {measured['q1']['scale']:g}, the first result costs **{number(mean)} refreshes** in the geometric mean of these "
-        f"{len(measured)} queries.\nThey include the best and the worst of a run of all 22 at scale 1."
+        f"{len(measured)} queries.\nThe best and the worst of all 22 queries at scale 1 are among them."
     )
-    return "\n\n".join([origin("tpch"), summary, markdown(head, rows)])
+    return "\n\n".join([summary, markdown(head, rows), origin("tpch")])
 
 
 CONNECTOR_WORK = {
@@ -494,10 +503,10 @@ def connectors() -> str:
         for r in connector_ratios()
     ]
     head = ["work", "rows", "Go, per core-second", "Flink, per core-second", "ratio per core-second", "ratio per second"]
-    parts = [origin("connectors"), markdown(head, rows)]
+    parts = [markdown(head, rows)]
     for r in ratios(report, "go", "psql"):
-        parts.append(f"The append from Kafka reaches {cell(r['per_second'], 'ratio')} of the rows per second of `psql \\copy` from a CSV file.")
-    return "\n\n".join(parts)
+        parts.append(f"Appending from Kafka to PostgreSQL is {cell(r['per_second'], 'ratio')} times as fast as `psql \\copy` from a CSV file.")
+    return "\n\n".join([*parts, origin("connectors")])
 
 
 def large_state() -> str:
@@ -507,15 +516,15 @@ def large_state() -> str:
     changes = {"program": "a killed program", "host": "a killed host", "version": "a new version", "rescale": "a rescale"}
     columns: dict[str, dict[str, str]] = {}
     for r in sorted(report["results"], key=lambda r: (r["gb"], r["system"] != "holdfast")):
-        cells = {f"no output after {what}": f"{number(r['pause_seconds'][c])} s" for c, what in changes.items() if c in r["pause_seconds"]}
+        cells = {f"pause after {what}": f"{number(r['pause_seconds'][c])} s" for c, what in changes.items() if c in r["pause_seconds"]}
         cells["records a second"] = number(r["records_per_second"])
         cells["records per core-second"] = number(r["records_per_core_second"])
         if r["system"] == "holdfast":
             times = sorted(r["checkpoint_ms"])
-            cells["checkpoint at equal change: median (longest)"] = f"{number(times[len(times) // 2])} ms ({number(times[-1])})"
+            cells["checkpoint at 2,000 records a second: median (longest)"] = f"{number(times[len(times) // 2])} ms ({number(times[-1])})"
             cells["peak memory of a node"] = f"{number(r['node_memory_bytes'] / 2**20)} MiB"
         columns[f"{r['system'].title()}, {r['gb']:g} GB"] = cells
-    return f"{origin('large-state')}\n\n{by_name('', columns)}"
+    return f"{by_name('', columns)}\n\n{origin('large-state')}"
 
 
 def failure_headline() -> list[str]:
@@ -567,6 +576,7 @@ def replace(text: str, name: str, new: str) -> str:
 def main() -> None:
     pages = {
         DOCS / "reference" / "performance.md": {
+            "machines": machines(),
             "flink": flink(),
             "python": python(),
             "sql": sql(),
