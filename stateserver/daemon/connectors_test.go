@@ -34,7 +34,7 @@ func TestConnectors_PageIsTheTable(t *testing.T) {
 	table, err := newConnectors(nil, nil)
 	require.NoError(t, err)
 	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code.\n" +
-		"These are the defaults of a new job. A source or sink keeps [the defaults of the release](../upgrades.md#defaults) that its property `defaults` names.\n" +
+		"The tables show the defaults for a new job. An older source or sink keeps [an earlier release's defaults](../upgrades.md#defaults); its property `defaults` names that release.\n" +
 		sections("source", table.Sources) + sections("sink", table.Sinks) + kafkaSection() +
 		"\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
 		"\n## Formats\n" + formatSections()
@@ -84,8 +84,8 @@ func kafkaSection() string {
 		names = slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return slices.Contains(listed, name) })
 		return fmt.Sprintf("| %s | `%s` |\n", of, strings.Join(names, "`, `"))
 	}
-	return "\n## Kafka\n\nThe meanings are Kafka's and librdkafka's, with [some differences](kafka.md#properties).\n" +
-		"Nodes refuse `*.location`, so give them the PEM itself.\n\n| of | properties |\n| --- | --- |\n" +
+	return "\n## Kafka\n\nThese properties work as in Kafka and librdkafka, with [some differences](kafka.md#properties).\n" +
+		"Nodes refuse file paths such as `ssl.ca.location`, so use `ssl.ca.pem` and the like.\n\n| of | properties |\n| --- | --- |\n" +
 		row("all sources and sinks", everywhere, nil) + row("all but exactly-once sinks", inPrograms, everywhere) +
 		row("sources", sources, inPrograms) + row("sources in SQL", kafka.SourceProperties(), nil) +
 		row("exactly-once sinks", published, everywhere) + row("other sinks", sinks, inPrograms)

@@ -236,11 +236,11 @@ func kindOf(t *testing.T, name string, shown map[string]*dto.MetricFamily) strin
 
 var subsystems = []struct{ name, title, about string }{
 	{"raft", "The replicated log", "Each node reports about itself."},
-	{"coordinator", "Jobs and checkpoints", "These describe replicated state, so they have the same value on every node that keeps up: query one node, or use `max`. A sum over the nodes counts everything once per node. Counters with the label `job_name` are part of the replicated state and survive restarts. The others start at zero with the process and also count the log entries that it replays."},
-	{"keyed", "State of the memory backend", "Replicated as well: the same on every node."},
-	{"stateserver", "Operator streams and output", "Each node reports about the streams that it hosts and the output that it publishes."},
+	{"coordinator", "Jobs and checkpoints", "Every up-to-date node reports the same values, so query one node or use `max`, not `sum`. Counters with the label `job_name` survive a node's restart. Other counters restart at zero, and then count the log entries that the node replays."},
+	{"keyed", "State of the memory backend", "Every node reports the same values."},
+	{"stateserver", "Operator streams and output", "Each node reports on its workers' connections (*streams*) and the output that it publishes."},
 	{"exchange", "Records between subtasks", "Each node reports about the subtasks whose workers are connected to it."},
-	{"backup", "Backups", "The leader reports about the [schedule](operations.md#back-up)."},
+	{"backup", "Backups", "The leader reports on [scheduled backups](operations.md#back-up)."},
 }
 
 func metricsPageText(t *testing.T, d *Daemon) string {
