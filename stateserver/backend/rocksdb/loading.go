@@ -54,7 +54,9 @@ func newLoading(cfg *keyedstate.SpaceConfig) *loading {
 // configure makes a tree follow its loads.
 func (l *loading) configure(o *pebble.Options) {
 	o.Experimental.CompactionScheduler = l
-	o.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) { return pebble.SpanPolicy{}, l.tableEnd(first), nil }
+	o.Experimental.SpanPolicyFunc = func(first []byte) (pebble.SpanPolicy, []byte, error) {
+		return pebble.SpanPolicy{}, l.tableEnd(first), nil
+	}
 	o.L0StopWritesThreshold += deepLevel
 	o.Levels[1].Compression = o.Levels[0].Compression // the lower levels take it from there
 	o.Levels[0].Compression = l.compression
