@@ -16,7 +16,7 @@ func TestSweep_ForgetsTheSubtasksOfEndedJobs(t *testing.T) {
 		defer opening.mu.Unlock()
 		ended.h = h
 		go m.Sweep(t.Context())
-		time.Sleep(sweepEvery)
+		time.Sleep(sweepEvery) // advances the fake clock of synctest to the first sweep
 		synctest.Wait()
 		if len(m.bySubtask) != 1 || m.slot(2) != opening {
 			t.Errorf("the slots are %v, want only the one whose state is being opened", m.bySubtask)

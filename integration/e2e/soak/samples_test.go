@@ -16,7 +16,7 @@ import (
 
 const kiB, miB = 1 << 10, 1 << 20
 
-// few is the slack of a number of things. In an hour, it catches one that is left behind in every other period.
+// few is the slack for counts, such as that of open files. In an hour, it catches a count that rises by one in every other period.
 var few = slack{amount: 3}
 
 // sample reads everything that could grow.

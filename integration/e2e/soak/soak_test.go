@@ -26,7 +26,7 @@ const (
 	leastSamples, samplePause = 3, 2 * time.Second
 	// laterPause is between the further samples of a period that has time left.
 	laterPause = 15 * time.Second
-	// checkpointInterval is that of the programs and the pipeline. Checkpoints are most of the load, and the test shares its machine.
+	// checkpointInterval applies to the programs and the pipeline. It is long because checkpoints cause most of the load.
 	checkpointInterval = "3 s"
 
 	password   = "${env:HOLDFAST_SECRET_PG}"

@@ -5,7 +5,7 @@ import (
 	"slices"
 )
 
-// leastPeriods is the number of periods from which a trend can be told.
+// leastPeriods is the fewest periods that a run needs for a verdict on growth.
 const leastPeriods = 8
 
 // slack is a rise that may be chance: an amount, plus a share of the series' level.
