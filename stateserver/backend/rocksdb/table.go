@@ -79,6 +79,7 @@ type tableFile struct {
 	bufferAt   int64
 	// prefetchFrom and prefetchTo delimit the range that Pebble most recently asked to prefetch.
 	prefetchFrom, prefetchTo atomic.Int64
+	readahead                readahead
 }
 
 // open returns a reader. The caller holds a reference.
@@ -116,8 +117,8 @@ func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 		err := f.read(l.ctx, p, offset)
 		switch {
 		case err == nil:
-			if !f.sequential && time.Since(began) > slowRead {
-				l.slowReads.Add(1)
+			if !f.sequential {
+				f.noteRead(offset, time.Since(began))
 			}
 			return len(p), nil
 		case f.t.obsolete.Load():
@@ -134,6 +135,29 @@ func (f *tableFile) readPatiently(p []byte, offset int64) (int, error) {
 		}
 		_ = backoff.Sleep(l.ctx, backoff.Delay(retryFirst, retryMost, failures)) // the next read fails if the state is closing
 	}
+}
+
+// noteRead learns from the duration of a random read.
+func (f *tableFile) noteRead(offset int64, took time.Duration) {
+	if took > slowRead {
+		f.life.slowReads.Add(1)
+	}
+	local := f.local()
+	if took <= diskRead || local == nil {
+		return
+	}
+	if start, isDue := f.readahead.note(offset); isDue {
+		_ = local.Prefetch(start, regionBytes) // it is only a hint
+	}
+}
+
+// `local` returns the table's open file on this disk, or nil.
+func (f *tableFile) local() vfs.File {
+	if f.r == nil {
+		return nil
+	}
+	local, _ := f.r.Descriptor().(vfs.File)
+	return local
 }
 
 // `read` makes one attempt to fill p.
@@ -159,10 +183,8 @@ func (f *tableFile) read(ctx context.Context, p []byte, offset int64) error {
 
 // Prefetch implements vfs.File.
 func (f *tableFile) Prefetch(offset, length int64) error {
-	if f.r != nil {
-		if local, ok := f.r.Descriptor().(vfs.File); ok {
-			return local.Prefetch(offset, length)
-		}
+	if local := f.local(); local != nil {
+		return local.Prefetch(offset, length)
 	}
 	f.prefetchFrom.Store(offset)
 	f.prefetchTo.Store(offset + length)
