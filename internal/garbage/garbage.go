@@ -57,28 +57,28 @@ func pace(budget int64, savesMemory bool) {
 	if os.Getenv("GOGC") != "" {
 		return
 	}
-	since, before := time.Now(), uint64(0)
+	since, before, rate := time.Now(), uint64(0), 0.0
 	var adjust func(percent int)
+	// GOGC is a share of the live heap, which may double from one collection to the next. It is therefore chosen again after each.
 	adjust = func(percent int) {
+		heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/gogc:percent"}}
+		metrics.Read(heap)
+		if heap[3].Value.Uint64() != uint64(percent) {
+			return
+		}
+		live, allocated, scanned := heap[0].Value.Uint64(), heap[1].Value.Uint64(), heap[2].Value.Uint64()
 		if took := time.Since(since); took >= time.Second {
-			heap := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/heap/allocs:bytes"}, {Name: "/gc/scan/heap:bytes"}, {Name: "/gc/gogc:percent"}}
-			metrics.Read(heap)
-			if heap[3].Value.Uint64() != uint64(percent) {
-				return
-			}
-			live, allocated := heap[0].Value.Uint64(), heap[1].Value.Uint64()
-			garbage := busyGarbage(heap[2].Value.Uint64(), budget)
-			next := gcPercent(garbage, live, float64(allocated-before)/took.Seconds())
-			if savesMemory && isMostlyCache(live, heap[2].Value.Uint64()) {
-				next = cachePercent
-			}
-			if next != percent {
-				percent = next
-				debug.SetGCPercent(percent)
-			}
+			rate = float64(allocated-before) / took.Seconds()
 			since, before = time.Now(), allocated
 		}
-		runtime.AddCleanup(new(*byte), adjust, percent) // runs after the next collection
+		next := gcPercent(busyGarbage(scanned, budget), live, rate)
+		if savesMemory && isMostlyCache(live, scanned) {
+			next = cachePercent
+		}
+		if next != percent {
+			debug.SetGCPercent(next)
+		}
+		runtime.AddCleanup(new(*byte), adjust, next) // runs after the next collection
 	}
 	adjust(usualPercent)
 }

@@ -1,6 +1,43 @@
 package garbage
 
-import "testing"
+import (
+	"runtime"
+	"runtime/debug"
+	"runtime/metrics"
+	"testing"
+	"time"
+)
+
+// held keeps the memory of a test alive.
+var held []byte
+
+func awaitPercent(t *testing.T, want uint64, meanwhile func()) {
+	t.Helper()
+	percent := []metrics.Sample{{Name: "/gc/gogc:percent"}}
+	for end := time.Now().Add(time.Minute); ; meanwhile() {
+		metrics.Read(percent)
+		if percent[0].Value.Uint64() == want {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("with %d live bytes GOGC is %d, want %d", len(held), percent[0].Value.Uint64(), want)
+		}
+	}
+}
+
+func TestPace_FollowsAHeapThatGrowsSuddenly(t *testing.T) {
+	t.Setenv("GOGC", "")
+	defer debug.SetGCPercent(debug.SetGCPercent(usualPercent))
+	Pace(1 << 30)
+	awaitPercent(t, 4*usualPercent, func() { held = make([]byte, 1<<20) })
+	held = make([]byte, 2*leastGarbage)
+	pause := func() { time.Sleep(20 * time.Millisecond) }
+	for range 3 {
+		runtime.GC()
+		pause()
+	}
+	awaitPercent(t, usualPercent, pause)
+}
 
 func TestGCPercent_OnlyBusyProcessesWithSmallHeapsGetMoreRoom(t *testing.T) {
 	for live, want := range map[uint64]int{0: 400, 4 << 20: 400, 24 << 20: 200, 48 << 20: 100, 8 << 30: 100} {
