@@ -239,7 +239,7 @@ func (f *forest) touch(p *page) {
 func (f *forest) store() error {
 	var stored []uint64
 	for _, p := range f.dirty {
-		if p.hasDelta || len(p.cells) == 0 { // a value can be deleted only once it has been read
+		if p.deltaSize > 0 || len(p.cells) == 0 { // a value can be deleted only once it has been read
 			stored = append(stored, p.id)
 		}
 	}
@@ -267,17 +267,18 @@ func (f *forest) forget() {
 	}
 }
 
-// A delta may have one part in deltaParts of its page's bytes.
-const deltaParts = 4
+// A delta may have one part in largestDeltaParts of its page's bytes. It is not written again once it has one part in deltaParts.
+const largestDeltaParts, deltaParts = 2, 4
 
 func (f *forest) write(p *page) (err error) {
 	key := f.appendKey(f.node.chain.bytes.take(pageKeyBytes)[:0], p.id)
 	base, delta := p.sizes()
-	hadDelta := p.hasDelta
-	p.hasDelta = p.hasBase && !p.whole && deltaParts*delta < base
+	stored := p.deltaSize
+	p.deltaSize = 0
 	switch {
-	case p.hasDelta:
+	case p.hasBase && !p.whole && largestDeltaParts*delta < base && deltaParts*stored < base:
 		f.encoded = p.appendDelta(f.encoded[:0])
+		p.deltaSize = len(f.encoded)
 		err = f.direct.deltas.Put(key, f.encoded)
 	case len(p.cells) > 0:
 		f.encoded = p.appendBase(f.encoded[:0])
@@ -285,7 +286,7 @@ func (f *forest) write(p *page) (err error) {
 	case p.hasBase:
 		err = f.direct.bases.Put(key, nil)
 	}
-	if hadDelta && !p.hasDelta {
+	if stored > 0 && p.deltaSize == 0 {
 		err = errors.Join(err, f.direct.deltas.Put(key, nil))
 	}
 	p.hasBase = len(p.cells) > 0

@@ -140,6 +140,27 @@ func TestForest_SmallChangesWriteLittle(t *testing.T) {
 	}
 }
 
+func TestForest_ALargeChangeIsADeltaOnlyOnce(t *testing.T) {
+	const rows, rowBytes = 20_000, 40
+	host := newPageHost(64 << 20)
+	putEach := func(step int) (written int) {
+		f, before := host.open(t), host.written
+		for row := 0; row < rows; row += step {
+			require.NoError(t, f.put(fmt.Appendf(nil, "%08d", row), nil, make([]byte, rowBytes-8), false))
+		}
+		require.NoError(t, f.store())
+		return host.written - before
+	}
+	all := putEach(1)
+	if written := putEach(3); written > all/2 {
+		t.Errorf("changing a third of %d bytes has written %d", all, written)
+	}
+	putEach(20)
+	if written := putEach(1000); written > rows/1000*2*rowBytes {
+		t.Errorf("changing %d rows has written %d bytes, so large deltas have stayed", rows/1000, written)
+	}
+}
+
 func TestForest_ChangesInOrderAnnounceTheLeavesAhead(t *testing.T) {
 	const rows = 20_000
 	host := newPageHost(64 << 20)

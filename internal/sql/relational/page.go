@@ -32,8 +32,10 @@ type page struct {
 	// `removed` has the cells that only the base still has.
 	removed []cell
 	// `dirty` is set while the state lacks a change, and `whole` if no delta can describe that change.
-	dirty, whole      bool
-	hasBase, hasDelta bool
+	dirty, whole bool
+	hasBase      bool
+	// deltaSize is the size of the stored delta, or 0 if there is none.
+	deltaSize int
 }
 
 // A cell has offsets into the bytes of its page. Its data follows its field, and neighbours with one key share that key.
@@ -256,7 +258,7 @@ func (p *page) appendDelta(dst []byte) []byte {
 // decode finds the cells in p.bytes, which are a base of the given size followed by a delta. Either may be empty.
 func (p *page) decode(baseSize int) error {
 	p.hasBase = baseSize > 0
-	p.hasDelta = len(p.bytes) > baseSize
+	p.deltaSize = len(p.bytes) - baseSize
 	r := cellReader{bytes: p.bytes[:baseSize]}
 	if p.hasBase {
 		p.level = r.number()
@@ -269,7 +271,7 @@ func (p *page) decode(baseSize int) error {
 	if r.damaged {
 		return errMalformed
 	}
-	if !p.hasDelta {
+	if p.deltaSize == 0 {
 		return nil
 	}
 	r = cellReader{bytes: p.bytes, offset: baseSize}
