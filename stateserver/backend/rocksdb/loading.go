@@ -14,6 +14,8 @@ import (
 const (
 	// A tree is being loaded while it gets a quarter of a memtable within each loadingPause, and loadBytesPerRead for each key that is read.
 	loadingPause, loadBytesPerRead = 4 * time.Second, 256
+	// Writes come in bursts, so up to creditMemTables memtables of earlier writes make up for later reads.
+	creditMemTables = 4
 	// Compactions begin in any case once level 0 has deepLevel overlapping flushes.
 	deepLevel = 64
 	// stripes is the number of ranges of key groups into which a load divides each state that it fills.
@@ -29,6 +31,8 @@ type loading struct {
 	// `written` counts bytes and `read` keys, since the time `since`.
 	written, read uint64
 	since         time.Time
+	// `credit` is how many bytes the current load has written beyond what its reads require.
+	credit int64
 	// writtenTo counts bytes by the number of their state, since the current load began.
 	writtenTo map[uint32]uint64
 	last      atomic.Pointer[load]
@@ -127,9 +131,11 @@ func (t *tree) noteUse(written, read uint64) {
 	}
 	var next *load
 	var until *time.Time
-	if l.written > l.read*loadBytesPerRead && time.Since(l.since) < loadingPause {
+	l.credit = min(l.credit+int64(l.written)-int64(l.read*loadBytesPerRead), int64(creditMemTables*t.room.most))
+	if l.credit > 0 && time.Since(l.since) < loadingPause {
 		next = &load{end: time.Now().Add(loadingPause), filled: l.statesWith(t.room.most / 32)}
 	} else {
+		l.credit = 0
 		clear(l.writtenTo)
 	}
 	if next != nil && l.running.Load() == 0 && t.db.Metrics().Levels[0].Sublevels < deepLevel {

@@ -31,9 +31,16 @@ func TestLoading_PostponesCompactionsUntilKeysAreRead(t *testing.T) {
 	if depth := db.Metrics().Levels[0].Sublevels; depth < deepLevel/2 {
 		t.Errorf("level 0 has only %d flushes", depth)
 	}
-	for i := range minMemTable / loadBytesPerRead {
-		getAt(t, s, state, fmt.Sprint(i), 0)
+	readFor := func(memTables int) {
+		for i := range memTables * minMemTable / loadBytesPerRead {
+			getAt(t, s, state, fmt.Sprint(i), 0)
+		}
 	}
+	readFor(1)
+	if s.trees[0].loading.current() == nil {
+		t.Error("a short run of reads has ended the load")
+	}
+	readFor(creditMemTables)
 	if s.trees[0].loading.until.Load() != nil {
 		t.Error("compactions still wait")
 	}
