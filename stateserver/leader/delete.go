@@ -117,15 +117,20 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 		x.log.Warn("the checkpoint directory of a job that has ended has files that Holdfast did not write; they stay", "job", d.JobID, "path", s.URL(),
 			"files", len(others), "first", others[0])
 	}
+	var age time.Duration
+	var endedMs int64
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		age = time.Duration(view.SpecOf(d.JobID).GetCheckpoint().GetTimeoutMs()) * time.Millisecond
+		endedMs, _ = view.KeptState(d.JobID)
+	})
 	if n > 0 || t.empty.IsZero() {
 		x.metrics.deleted.WithLabelValues("job_ended").Add(float64(n))
 		x.log.Info("the checkpoint directory of a job that has ended is deleted", "job", d.JobID, "path", s.URL(), "files", n)
 		t.empty = time.Now()
+		if n == 0 { // otherwise each new leader would begin the wait again
+			t.empty = t.empty.Add(-max(x.node.Now().Sub(time.UnixMilli(endedMs)), 0))
+		}
 	}
-	var age time.Duration
-	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-		age = time.Duration(view.SpecOf(d.JobID).GetCheckpoint().GetTimeoutMs()) * time.Millisecond
-	})
 	if since := time.Since(t.empty); since < age {
 		t.again = min(max(since, time.Second), time.Minute, age-since)
 		return nil

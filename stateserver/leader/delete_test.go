@@ -122,6 +122,52 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 	}
 }
 
+// confirmations is a node that counts the directories whose deletion is reported.
+type confirmations struct {
+	records
+	directories int
+}
+
+func (c *confirmations) Do(ctx context.Context, cmd *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error) {
+	if cmd.GetFilesDeleted().GetDirectory() {
+		c.directories++
+	}
+	return c.records.Do(ctx, cmd)
+}
+
+// If leaders change more often than once in a checkpoint timeout, the records of ended jobs must not pile up.
+func TestDelete_ANewLeaderDoesNotWatchAnEmptyDirectoryAgain(t *testing.T) {
+	const timeout = 10 * time.Minute
+	for name, c := range map[string]struct {
+		endedAgo time.Duration
+		hasFile  bool
+		want     int
+	}{
+		"long ago":              {2 * timeout, false, 1},
+		"long ago, with a file": {2 * timeout, true, 0},
+		"just now":              {timeout / 2, false, 0},
+	} {
+		root := t.TempDir()
+		if late := filepath.Join(root, "job/chk-1/_metadata"); c.hasFile {
+			require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(late), 0o700), os.WriteFile(late, nil, 0o600)))
+		}
+		config := &holdfastv1.CheckpointConfig{Directory: "file://" + root, TimeoutMs: uint64(timeout.Milliseconds())}
+		m, err := coordinator.RestoreMachine(nil, []*internalv1.Record{{Record: &internalv1.Record_Job{Job: &internalv1.Job{
+			JobId: "job", Status: holdfastv1.JobStatus_JOB_STATUS_CANCELED, EndedMs: records{}.Now().Add(-c.endedAgo).UnixMilli(), DeleteDirectory: true,
+			Spec: &holdfastv1.JobSpec{Name: "job", Checkpoint: config}, Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{},
+		}}}})
+		require.NoError(t, err)
+		d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
+		node := &confirmations{records: records{m: m.View}}
+		x := NewExporter(node, nil, d, nil, nil, slog.New(slog.DiscardHandler))
+		require.NoError(t, x.delete(t.Context(), &exportTask{}, m.Deletions()[0]))
+		d.Close()
+		if node.directories != c.want {
+			t.Errorf("%s: the deletion is reported %d times, want %d", name, node.directories, c.want)
+		}
+	}
+}
+
 // A leader that was paused may write the manifest of a checkpoint that the next leader has already deleted.
 func TestCollect_LeavesNoEmptyDirectoryOfACheckpoint(t *testing.T) {
 	root := t.TempDir()

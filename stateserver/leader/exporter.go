@@ -106,7 +106,7 @@ type exportTask struct {
 	next    time.Time // no try before
 	pauses  *backoff.Backoff
 	message string // the last failure that was logged
-	// `empty` is when the job's directory was first seen empty. Only deletions use this field.
+	// `empty` is since when the job's directory counts as empty. Only deletions use this field.
 	empty time.Time
 	err   error // of the try that is done
 	again time.Duration

@@ -68,10 +68,14 @@ func (r *rig) sampleCommand(s sample) (err error) {
 	)
 }
 
+// watchedDirectories bounds the ended jobs whose directories the leader watches for late files, which takes a checkpoint timeout of ten
+// minutes. Only the generations of the Python program have directories of their own, and at most four of those go in a period of two minutes.
+const watchedDirectories = 4 * (10/2 + 1)
+
 // sampleState adds the series of the replicated state.
 func sampleState(s sample, name string, metrics map[string]float64, jobs []string) {
 	records := func(kind string) float64 { return metrics[fmt.Sprintf("holdfast_coordinator_records{kind=%q}", kind)] }
-	mostJobs := coordinator.MaxEndedJobs + coordinator.MaxKeptStates + len(jobs)*(1+coordinator.MaxGenerations)
+	mostJobs := coordinator.MaxEndedJobs + coordinator.MaxKeptStates + len(jobs)*(1+coordinator.MaxGenerations) + watchedDirectories
 	s.bounded(name+": records of jobs", records("job"), float64(mostJobs))
 	s.bounded(name+": results of requests", records("request"), coordinator.MaxRequests)
 	s.level(name+": names of ended jobs", records("ended_name"), few)
