@@ -14,6 +14,8 @@ type life struct {
 	log  *slog.Logger
 	// `waits` is set if reads wait for an unreachable storage instead of failing.
 	waits atomic.Bool
+	// `linked` is set once a checkpoint has taken a table by a hard link.
+	linked atomic.Bool
 	// `warned` is the minute in which the last warning about an unreachable storage was logged.
 	warned atomic.Int64
 	// slowReads counts the random reads of tables that had to wait.

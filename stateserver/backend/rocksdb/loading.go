@@ -26,6 +26,7 @@ const (
 // same data again for each level. Once they have begun, they continue until none is due, so that one load does not keep the garbage of another.
 type loading struct {
 	scheduler
+	life *life
 	// firstGroup and groups describe the subtask's key groups.
 	firstGroup, groups uint32
 	// `written` counts bytes and `read` keys, since the time `since`.
@@ -45,9 +46,10 @@ type load struct {
 	filled []uint32
 }
 
-func newLoading(cfg *keyedstate.SpaceConfig) *loading {
+func newLoading(cfg *keyedstate.SpaceConfig, l *life) *loading {
 	return &loading{
 		scheduler:  scheduler{wake: make(chan struct{}, 1)},
+		life:       l,
 		firstGroup: cfg.Start,
 		groups:     cfg.End - cfg.Start,
 		since:      time.Now(),
@@ -75,8 +77,9 @@ func (l *loading) current() *load {
 }
 
 // compression returns the compression for level 0. During a load there is none, because compactions will rewrite or drop those tables.
+// That pays only if checkpoints link the tables: a copy costs more than the compression.
 func (l *loading) compression() *sstable.CompressionProfile {
-	if l.current() != nil {
+	if l.current() != nil && l.life.linked.Load() {
 		return sstable.NoCompression
 	}
 	return sstable.SnappyCompression

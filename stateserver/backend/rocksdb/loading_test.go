@@ -47,6 +47,29 @@ func TestLoading_PostponesCompactionsUntilKeysAreRead(t *testing.T) {
 	require.NoError(t, compactAll(s))
 }
 
+func TestLoading_CompressesTablesThatCheckpointsCopy(t *testing.T) {
+	const valueBytes = 1 << 20
+	for _, linked := range []bool{false, true} {
+		opened, err := newBackend(t).Open(t.Context(), backend.Spec{Name: "a", Space: testSpace(), FewChanges: true})
+		require.NoError(t, err)
+		s := opened.(*State)
+		s.linked.Store(linked)
+		batch := section(testSpace().States[0].ID)
+		for i := range 1024 {
+			batch.put(fmt.Sprint(i), strings.Repeat("x", valueBytes/1024))
+		}
+		tree := s.trees[0]
+		tree.loading.since = time.Now().Add(time.Hour) // a slow machine must not end the load
+		apply(t, s, batch)
+		tree.loading.last.Load().end = time.Now().Add(time.Hour)
+		require.NoError(t, tree.db.Flush())
+		if size := tree.tableBytes(); (size > valueBytes/2) != linked {
+			t.Errorf("with linked=%t, the tables of %d bytes have %d", linked, valueBytes, size)
+		}
+		s.Close()
+	}
+}
+
 // A queue is filled between two other states.
 func TestLoading_KeepsTheStripesOfStatesApart(t *testing.T) {
 	space := testSpace()

@@ -182,6 +182,7 @@ func (s *State) linkOrCopy(ctx context.Context, files backend.Files, t *table, n
 		if path := t.file.PathToLink(); path != "" {
 			h, err := linking.Link(ctx, path, name, Format, shared)
 			if err == nil && int64(h.Size) == t.size {
+				s.linked.Store(true)
 				return h, nil
 			}
 		}

@@ -70,7 +70,7 @@ func (s *State) openTree(t *tree) error {
 	o.Cache, o.FileCache, o.MemTableSize, o.LBaseMaxBytes = s.b.cache, s.b.files, memTable, s.baseLevel()
 	if s.fewChanges {
 		tuneForFewChanges(o)
-		t.loading = newLoading(&s.cfg)
+		t.loading = newLoading(&s.cfg, &s.life)
 		t.loading.configure(o)
 	}
 	o.ReadOnly, o.DisableTableStats = s.readOnly && t.restored, s.readOnly
