@@ -160,7 +160,8 @@ def test_keys_are_tuples(host, kafka, whole):
     keyed = events.key_by(lambda event: (event["user"], event["n"]))
     counts = keyed.process_batch(Batches(), uid="counter") if whole else keyed.process(Each(), uid="counter")
     counts.map(results.put).print()
-    threading.Thread(target=env.execute, args=(topic,), daemon=True).start()
+    running = threading.Thread(target=env.execute, args=(topic,), daemon=True)
+    running.start()
     stream = host.stream()
     stream.assign(10, topic)
     (section,) = (get := stream.expect("get")).sections
@@ -168,3 +169,4 @@ def test_keys_are_tuples(host, kafka, whole):
     stream.answer_absent(get)
     assert [results.get(timeout=30) for _ in range(2)] == [(("a", 7), 7), (("a", 7), 14)]
     stream.send(job_ended=dict(status=job.JOB_STATUS_FINISHED))
+    running.join(30)  # a host that closes at once may lose its last message
