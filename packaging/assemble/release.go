@@ -100,7 +100,7 @@ func (r *release) findCommit() error {
 	return nil
 }
 
-var resultName = regexp.MustCompile(`^holdfast(-job)?[-_]\d.*\.(tar\.gz|cdx\.json|deb|rpm|oci\.tar|tgz)$`)
+var resultName = regexp.MustCompile(`^holdfast(-job|-serve)?[-_]\d.*\.(tar\.gz|cdx\.json|deb|rpm|oci\.tar|tgz)$`)
 
 // results returns the names of the files in the directory for results that a run makes, sorted. Others are left alone.
 func (r *release) results() (names []string, err error) {
