@@ -113,7 +113,7 @@ type State struct {
 	// MemoryBudget limits the memory that jobs may use on the node. If MemoryBudget is 0, the budget is derived from the Go heap
 	// size.
 	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
-	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"How long the state of a cancelled, stopped or failed job, or of a replaced version, is kept. See docs/reference/jobs.md. 0 s: it is deleted at once."`
+	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"How long the state of a cancelled or failed job, or of a replaced version, is kept. See docs/reference/jobs.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.
 	TransferThreads uint32 `key:"state.backend.rocksdb.checkpoint.transfer.thread.num" default:"4" min:"1" max:"64" nearest:"true" about:"Files of a rocksdb checkpoint that are copied at a time."`
 }
