@@ -140,6 +140,36 @@ func TestForest_SmallChangesWriteLittle(t *testing.T) {
 	}
 }
 
+// An inner page that takes over the places of its dropped neighbours gets children below the place of its own first cell.
+func TestForest_RefillsARangeThatWasEmptied(t *testing.T) {
+	const rows, refilled = 10_000, 500
+	key := []byte("key")
+	field := func(row int) []byte { return fmt.Appendf(nil, "%08d", row) }
+	for emptied := refilled; emptied < rows/2; emptied += 50 {
+		host := newPageHost(8 << 20)
+		f := host.open(t)
+		each := func(end int, data func(row int) []byte) {
+			for row := range end {
+				require.NoError(t, f.put(key, field(row), data(row), false))
+			}
+			require.NoError(t, f.store())
+			f = host.open(t)
+		}
+		each(rows, field)
+		each(emptied, func(int) []byte { return nil })
+		for end := 50; end <= refilled; end += 50 {
+			each(end, field)
+		}
+		for row := range rows {
+			data, err := f.Get(key, field(row))
+			require.NoError(t, err)
+			if isThere := row < refilled || row >= emptied; isThere != (string(data) == string(field(row))) {
+				t.Fatalf("after %d rows were removed and %d added again, row %d has %q", emptied, refilled, row, data)
+			}
+		}
+	}
+}
+
 func TestForest_ALargeChangeIsADeltaOnlyOnce(t *testing.T) {
 	const rows, rowBytes = 20_000, 40
 	host := newPageHost(64 << 20)

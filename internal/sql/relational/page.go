@@ -99,6 +99,14 @@ func (p *page) child(index int) uint64 {
 	return id
 }
 
+// lowerFirst moves the first cell of an inner page before all places. The first child also has the places of dropped pages before it,
+// so the cell for its new neighbour could otherwise be out of order, and a delta would put it elsewhere.
+func (p *page) lowerFirst() {
+	child := p.dataOf(&p.cells[0])
+	p.remove(0)
+	p.put(0, false, place{}, child)
+}
+
 // put inserts a cell at the result of `search`, or replaces the one that was found.
 func (p *page) put(index int, found bool, at place, data []byte) {
 	c := cell{key: uint32(len(p.bytes)), keySize: uint16(len(at.key)), fieldSize: uint16(len(at.field)), dataSize: uint32(len(data))}

@@ -137,11 +137,6 @@ func (t *tree) dropEmpty() {
 		parent := path[depth-1]
 		t.touch(parent.page)
 		parent.remove(parent.index)
-		if parent.index == 0 && len(parent.cells) > 0 { // the next child takes over the lower places
-			child := parent.dataOf(&parent.cells[0])
-			parent.remove(0)
-			parent.put(0, false, place{}, child)
-		}
 	}
 }
 
@@ -197,8 +192,11 @@ func (t *tree) deepen() {
 func (t *tree) split(depth, index, most int) {
 	p, parent := t.path[depth].page, &t.path[depth-1]
 	next := t.newPage(p.level)
-	parent.index++
 	t.touch(parent.page)
+	if parent.index == 0 {
+		parent.lowerFirst()
+	}
+	parent.index++
 	parent.put(parent.index, false, p.boundary(index), binary.AppendUvarint(nil, next.id))
 	next.take(p, p.cells[index:], most+most/16)
 	p.dead += len(next.bytes)
