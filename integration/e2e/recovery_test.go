@@ -38,8 +38,9 @@ func TestRunbook_SeveralSurvivors(t *testing.T) {
 	s.flows()
 	s.send()
 	s.kill("n3", "n4", "n5")
-	s.await("holdfast cluster status --check", 4, "NO_QUORUM") // or n2 could still send its log to n1
-	s.start("n1")
+	s.await("holdfast cluster status --check", 4, "NO_QUORUM")
+	s.kill("n2") // a leader that has stepped down still sends its log to n1 once, when its pause between two tries ends
+	s.start("n1", "n2")
 	s.await("holdfast cluster status --check", 4, "NO_QUORUM", "2 of 5")
 	s.await("holdfast cluster recover", 5, "No answer from: n3, n4, n5", "n2 will be the only member", "n1, n3, n4, n5 can return only")
 	s.must("", "holdfast cluster recover --yes")
