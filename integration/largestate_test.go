@@ -251,6 +251,7 @@ func TestLargeState_OnTheDiskOfItsCheckpoints(t *testing.T) {
 	var limit atomic.Int64
 	c := &visited{t: t, rate: 700, Cluster: harness.InProcess(t, harness.Options{Size: 1, Tune: func(_ harness.Node, cfg *daemon.Config) {
 		cfg.StateDiskBytes = limit.Load()
+		cfg.NoHardLinks = false
 	}})}
 	c.start(false)
 	c.round()
