@@ -31,6 +31,7 @@ func TestPace_FollowsAHeapThatGrowsSuddenly(t *testing.T) {
 	Pace(1 << 30)
 	awaitPercent(t, 4*usualPercent, func() { held = make([]byte, 1<<20) })
 	held = make([]byte, 2*leastGarbage)
+	// Pace runs in a cleanup after each collection, and the runtime offers no way to wait for a cleanup.
 	pause := func() { time.Sleep(20 * time.Millisecond) }
 	for range 3 {
 		runtime.GC()

@@ -122,19 +122,6 @@ func TestDelete_LeavesFilesOfOthers(t *testing.T) {
 	}
 }
 
-// confirmations is a node that counts the directories whose deletion is reported.
-type confirmations struct {
-	records
-	directories int
-}
-
-func (c *confirmations) Do(ctx context.Context, cmd *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error) {
-	if cmd.GetFilesDeleted().GetDirectory() {
-		c.directories++
-	}
-	return c.records.Do(ctx, cmd)
-}
-
 // If leaders change more often than once in a checkpoint timeout, the records of ended jobs must not pile up.
 func TestDelete_ANewLeaderDoesNotWatchAnEmptyDirectoryAgain(t *testing.T) {
 	const timeout = 10 * time.Minute
@@ -158,7 +145,7 @@ func TestDelete_ANewLeaderDoesNotWatchAnEmptyDirectoryAgain(t *testing.T) {
 		}}}})
 		require.NoError(t, err)
 		d := jobfiles.NewDirectories(storage.NewRegistry(storage.AnyRoot(), map[string]storage.Scheme{"file": file.Scheme{NoFsync: true}}))
-		node := &confirmations{records: records{m: m.View}}
+		node := &told{Node: records{m: m.View}}
 		x := NewExporter(node, nil, d, nil, nil, slog.New(slog.DiscardHandler))
 		require.NoError(t, x.delete(t.Context(), &exportTask{}, m.Deletions()[0]))
 		d.Close()

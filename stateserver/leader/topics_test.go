@@ -11,15 +11,18 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// told counts what the log is told of topics.
+// told is a node that counts the reported deletions of topics and of directories.
 type told struct {
 	Node
-	topics int
+	topics, directories int
 }
 
 func (n *told) Do(_ context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error) {
 	if c.GetFilesDeleted().GetTopics() {
 		n.topics++
+	}
+	if c.GetFilesDeleted().GetDirectory() {
+		n.directories++
 	}
 	return &internalv1.CommandResult{}, 1, nil
 }

@@ -73,7 +73,7 @@ func (l listing) take(prefix string) (u usage) {
 }
 
 // takeRecentCheckpoints removes the directories chk-N that may still wait for the leader's search for orphans. A leader that was frozen
-// may leave one such directory behind in each period, so only further directories count as growth.
+// may leave one checkpoint directory behind in each period. The test counts only the directories beyond that number as growth.
 func (l listing) takeRecentCheckpoints() (u usage) {
 	for name, info := range l {
 		if strings.HasPrefix(info.Name(), "chk-") && time.Since(info.ModTime()) < orphansLast {
