@@ -5,7 +5,6 @@ from __future__ import annotations
 import concurrent.futures
 import logging
 import re
-import struct
 import threading
 import time
 from collections import Counter
@@ -34,6 +33,7 @@ from holdfast.errors import Failure
 from . import gaps
 from .offsets import KafkaOffsetsInitializer
 from .outage import RETRY_EVERY, UNKNOWN, Gone, Outage, connect
+from .topicids import release_leaked_id, topic_id
 
 T = TypeVar("T")
 Futures = dict[Any, concurrent.futures.Future[Any]]
@@ -215,7 +215,10 @@ class Client:
         """Requests the descriptions of topics, and returns futures."""
         if not HAS_TOPIC_IDS or not names:
             return {}
-        return self._track(self._admin.describe_topics(TopicCollection(list(names)), request_timeout=patience or self._patience))
+        answers = self._admin.describe_topics(TopicCollection(list(names)), request_timeout=patience or self._patience)
+        for answer in answers.values():
+            answer.add_done_callback(release_leaked_id)
+        return self._track(answers)
 
     def _track(self, answers: Futures) -> Futures:
         """Remembers requests until they are answered."""
@@ -417,13 +420,6 @@ class Client:
         for split, gap in missing:
             self.log.warning("the gap is accepted: %s", gaps.failure(split, gap))
             self._start(split, Offset(gap.first, -1))
-
-
-def topic_id(topic: Any) -> bytes:
-    """Returns the 16 bytes of the id in a TopicDescription, or no bytes if the broker has no ids."""
-    id_ = topic.topic_id
-    parts = (id_.get_most_significant_bits(), id_.get_least_significant_bits()) if id_ is not None else (0, 0)
-    return struct.pack(">qq", *parts) if any(parts) else b""
 
 
 def patience(properties: Mapping[str, Any]) -> float:

@@ -20,9 +20,10 @@ from holdfast.engine.reading.positions import Split, has_one_topic, run_ends
 from holdfast.errors import Failure
 
 from . import gaps
-from .client import Client, Futures, topic_id
+from .client import Client, Futures
 from .ends import Ends
 from .outage import UNKNOWN, connect
+from .topicids import topic_id
 
 LOOK_EVERY = 0.1  # s
 CALM_AFTER, CALM_POLL = 5.0, 0.5  # after so many seconds without records, a poll waits this long for one

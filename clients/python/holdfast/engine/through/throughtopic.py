@@ -14,12 +14,13 @@ from confluent_kafka.admin import ConfigResource, NewTopic
 
 from holdfast._proto import job_pb2 as job
 from holdfast._proto import operator_pb2 as pb
-from holdfast.connectors.kafka.client import Client, topic_id
+from holdfast.connectors.kafka.client import Client
 from holdfast.connectors.kafka.offsets import KafkaOffsetsInitializer
 from holdfast.connectors.kafka.outage import Gone
 from holdfast.connectors.kafka.reader import Reader
 from holdfast.connectors.kafka.sink import DeliveryGuarantee, KafkaSink
 from holdfast.connectors.kafka.source import KafkaSource
+from holdfast.connectors.kafka.topicids import topic_id
 from holdfast.engine.job.recorderrors import CONNECTION
 from holdfast.engine.reading.poller import Batch
 from holdfast.errors import Failure
