@@ -126,6 +126,20 @@ func TestTwins_ChangeNoColumnOrKeyOfAView(t *testing.T) {
 	}
 }
 
+// Rule Q174. These keys come from operators of time, and need no twins.
+func TestTwins_LeaveTheNaturalKeysOfViews(t *testing.T) {
+	for query, key := range map[string]string{
+		"SELECT id FROM keyed WHERE s::timestamptz > now() - interval '1 s'":                                             "v (id)",
+		"WITH k AS (SELECT id, s::timestamp AS at FROM keyed) SELECT id, window_start FROM hop(k, at, '1 min', '5 min')": "v (id, window_start)",
+		"SELECT window_start, count(*) FROM hop(e, at, '1 min', '5 min') GROUP BY window_start":                          "v (window_start)",
+		"SELECT id, window_end FROM session(e, at, '1 min', id) WHERE id > 0 GROUP BY id, window_start, window_end":      "v (id, window_end)",
+	} {
+		if said := plan.Explain(planEvents(t, "CREATE MATERIALIZED VIEW v AS "+query, false)); !strings.Contains(said, "key:     "+key+"\n") {
+			t.Errorf("%s\ngives\n%s\nwant the key %s", query, said, key)
+		}
+	}
+}
+
 // Rule Q162.
 func TestFirstCopy_ChangesNoPlanThatServedItsTarget(t *testing.T) {
 	for _, target := range []string{"INSERT INTO keyed ", "CREATE MATERIALIZED VIEW v AS ", ""} {

@@ -19,10 +19,18 @@ func (f *facts) findTwin(list []int, column int) int {
 
 // resultKeys returns the keys from which a result may choose. Those that need twins count only if there is no other (rule Q174).
 func resultKeys(o *logical.Output, f *facts) (keys []columnSet, needsTwins bool) {
-	if plain := earlyFacts(o.Query).keys; len(plain) > 0 {
+	if plain := withoutTwins(o.Query).keys; len(plain) > 0 {
 		return plain, false
 	}
 	return f.keys, true
+}
+
+// withoutTwins derives the facts of a node as emit does, but finds no twins.
+func withoutTwins(n *logical.Node) stream {
+	inputs := logical.Map(n.Inputs, withoutTwins)
+	f := derive(n, logical.Map(inputs, func(in stream) *facts { return in.facts }))
+	f.deriveTime(n, inputs, false)
+	return stream{facts: f}
 }
 
 // findTwins marks the timestamps of a projection that determine each other, as the bounds of a window do (rule Q167).
