@@ -42,7 +42,7 @@ run() { # run BUG PACKAGE TESTS CHECKS [FLAGS...]
   if [[ $3 == TestNext_* ]]; then
     patches+=(next-release) tags=('-tags=full,next_version')
   fi
-  grep -qlE '"pgregory.net/rapid"' "$2"/*_test.go && rapid=(-rapid.checks="$4" -rapid.nofailfile -rapid.shrinktime=1s)
+  grep -qE '^(import)?\s+"pgregory.net/rapid"$' "$2"/*_test.go && rapid=(-rapid.checks="$4" -rapid.nofailfile -rapid.shrinktime=1s)
   # The compiler runs as in the Makefile, and gives way to the tests of other bugs.
   local flags="${GOFLAGS:-} '-toolexec=nice env GOGC=off GOMEMLIMIT=3GiB'"
   if [ ${#patches[@]} -gt 0 ]; then
