@@ -24,13 +24,14 @@ const childVariable = "HOLDFAST_TEST_COUNTED_CHILD"
 
 // childEnv is the environment of the child process. It turns off everything that makes instruction counts vary. Garbage collection,
 // preemption and heap sampling differ between runs. CPU features differ between processors, and select different code for copying
-// and clearing memory.
+// and clearing memory. The child's own waits must outlast the counting, during which its other threads are frozen.
 var childEnv = []string{
-	childVariable + "=1", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=off",
+	childVariable + "=1", "GOMAXPROCS=1", "GOGC=off", "GOMEMLIMIT=off", "HOLDFAST_TEST_PATIENCE=1h",
 	"GODEBUG=asyncpreemptoff=1,memprofilerate=0,cpu.erms=off,cpu.fsrm=off,cpu.avx=off,cpu.avx2=off,cpu.avx512f=off",
 }
 
-// `patience` is how long a child may take. It guards against a hanging child, and says nothing about speed.
+// `patience` is how long a child may go without a step or a signal. It guards against a hanging child. The whole count has no
+// limit, because every step waits for the scheduler twice, which takes many times longer on a busy machine.
 const patience = time.Minute
 
 // `mark` is the signal that the child sends itself, so that the tracing process sees the child stop.
@@ -72,11 +73,11 @@ func countHere(test string, profiled bool) (best steps, err error) {
 	if err := cmd.Start(); err != nil {
 		return best, fmt.Errorf("%w: %w", errRefused, err)
 	}
-	c := child{pid: cmd.Process.Pid}
-	late := time.AfterFunc(patience, func() { _ = unix.Kill(c.pid, unix.SIGKILL) })
+	pid := cmd.Process.Pid
+	c := child{pid: pid, watchdog: time.AfterFunc(patience, func() { _ = unix.Kill(pid, unix.SIGKILL) })}
 	defer func() {
-		late.Stop()
 		c.end()
+		c.watchdog.Stop()
 		_ = cmd.Process.Release()
 	}()
 	err = c.begin()
@@ -97,7 +98,10 @@ func countHere(test string, profiled bool) (best steps, err error) {
 }
 
 // child is a process that this thread traces.
-type child struct{ pid int }
+type child struct {
+	pid      int
+	watchdog *time.Timer // kills the child when a wait for it lasts longer than `patience`
+}
 
 // `end` kills the child, whether stopped or running, and waits for the child to exit.
 func (c child) end() {
@@ -113,6 +117,7 @@ func (c child) end() {
 
 // `wait` waits for one given thread of the child, or for any of the child's threads.
 func (c child) wait(tid int, status *unix.WaitStatus) (int, error) {
+	c.watchdog.Reset(patience)
 	for {
 		tid, err := unix.Wait4(tid, status, unix.WALL|unix.WNOTHREAD, nil)
 		if !errors.Is(err, unix.EINTR) {
