@@ -47,6 +47,11 @@ const checkedQuery = "WITH result AS MATERIALIZED (%s\n)" + ` SELECT * FROM resu
 
 const rewrittenMark = "holdfast: a table was rewritten meanwhile; rows: "
 
+// dropTemporary computes the result, and drops the temporary objects that it needed before any other session can see them. Once committed,
+// they would make a waiting migration of their tables fail, and could outlast a crash. The commit then only copies the rows, which the
+// proxy or checkedQuery has stored.
+const dropTemporary = "MOVE ALL IN holdfast; MOVE ABSOLUTE 0 IN holdfast; DISCARD TEMP; "
+
 var errYielded = errors.New("another session needs an exclusive lock on one of its tables, and goes first")
 
 // computation is one run of a view's query.
@@ -93,7 +98,7 @@ func (c *computation) prepare(ctx context.Context) (others int, _ error) {
 	return others, err
 }
 
-// materialize leaves the result in a cursor. The server computes it at the commit, and then holds no lock while the job takes the rows.
+// materialize leaves the result in a cursor. The server has computed it by the end of the commit, and then holds no lock while the job takes the rows.
 // The query gives way to a statement that waits for one of its locks, because all later writes would wait for that statement.
 func (c *computation) materialize(ctx context.Context) error {
 	guard := &worker{Config: c.Config}
@@ -122,8 +127,9 @@ func (c *computation) declare(ctx context.Context) error {
 		return err
 	}
 	const view = "pg_temp.holdfast_result"
+	proxied := pgdeclare.NeedsProxy(c.pg, q.Owner)
 	// A proxy needs the type of the rows, and temporary names must not be looked up in a declared search path.
-	if pgdeclare.NeedsProxy(c.pg, q.Owner) || q.Owner != "" && len(q.Setup) > 0 {
+	if proxied || q.Owner != "" && len(q.Setup) > 0 {
 		if err := each(ctx, c.pg, "CREATE VIEW "+view+" AS "+q.Text); err != nil {
 			return err
 		}
@@ -133,17 +139,22 @@ func (c *computation) declare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if c.result.periodic && !pgdeclare.NeedsProxy(c.pg, q.Owner) { // a proxy has its own check
+	if !proxied && (c.result.periodic || len(q.Setup) > 0) { // a proxy has its own check
 		text = fmt.Sprintf(checkedQuery, text)
 	}
-	if err := each(ctx, c.pg, "DECLARE holdfast NO SCROLL CURSOR WITH HOLD FOR "+text); err != nil {
+	scroll, commit := "NO SCROLL", "COMMIT"
+	if proxied || len(q.Setup) > 0 {
+		scroll = "SCROLL"
+		commit = dropTemporary + commit
+	}
+	if err := each(ctx, c.pg, "DECLARE holdfast "+scroll+" CURSOR WITH HOLD FOR "+text); err != nil {
 		return err
 	}
 	if found, err := ask(ctx, c.pg, rewrittenQuery); err != nil || found != "" {
 		return cmp.Or(err, errYielded)
 	}
-	// Temporary views would keep their tables from being altered, and a function may have changed the text forms.
-	err = q.leave(ctx, c.pg, "COMMIT; DISCARD TEMP; RESET ALL; SET LOCAL synchronous_commit = off; SET application_name = '"+busyName+"'")
+	// A function may have changed the text forms.
+	err = q.leave(ctx, c.pg, commit+"; RESET ALL; SET application_name = '"+busyName+"'")
 	if err != nil && strings.Contains(err.Error(), rewrittenMark) {
 		return errYielded
 	}
