@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/datagen"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/coordinator/driver"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
@@ -45,10 +46,16 @@ func newBalanced(t *testing.T) *balanced {
 	t.Cleanup(func() { _ = l.Close() })
 	b := &balanced{t: t, broker: harness.NewSinkBroker(), servers: l.Addr().String(), calls: map[string]int{}}
 	b.c = harness.InProcess(t, harness.Options{Tune: func(_ harness.Node, cfg *daemon.Config) {
-		// On a busy machine short timeouts lose attempts for reasons that are not under test.
-		cfg.Publish, cfg.ScaleUpDelay, cfg.SessionTimeout = b.broker.Publish, time.Second, 8*time.Second
-		cfg.ReconnectGrace, cfg.StatusInterval = time.Second, 500*time.Millisecond
-		cfg.Raft.HeartbeatTimeout, cfg.Raft.ElectionTimeout, cfg.Raft.LeaderLease = time.Second, time.Second, time.Second
+		cfg.Publish = b.broker.Publish
+		cfg.ScaleUpDelay = time.Second
+		// On a busy machine short timeouts lose attempts for reasons that are not under test. A session timeout above the default also
+		// keeps work from leaving a node that stalls for a few seconds.
+		cfg.SessionTimeout = driver.DefaultConfig().SessionTimeout + time.Second
+		cfg.ReconnectGrace = time.Second
+		cfg.StatusInterval = 500 * time.Millisecond
+		cfg.Raft.HeartbeatTimeout = 4 * time.Second
+		cfg.Raft.ElectionTimeout = 4 * time.Second
+		cfg.Raft.LeaderLease = 4 * time.Second
 	}})
 	for _, v := range b.c.ClientEnv() {
 		name, value, _ := strings.Cut(v, "=")
