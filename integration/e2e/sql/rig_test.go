@@ -197,6 +197,22 @@ func (r *rig) killNodeOf(job string, nodeOf func(*holdfastv1.JobDescription) str
 	r.cluster.Restart(r.cluster.NodeIndex(nodeOf(d)))
 }
 
+// drain stops a job after its open windows are written. A job refuses that while it moves, as it does some time after a node has returned.
+func (r *rig) drain(job string) {
+	r.t.Helper()
+	r.cluster.Until("the drain of "+job, func() error {
+		_, said, code := r.cluster.CommandLine().Run("stop", job, "--drain", "--savepoint-path", r.cluster.CheckpointDir(job+"-drained"))
+		switch {
+		case code == 0:
+			return nil
+		case strings.Contains(said, "is RESTARTING: a drain needs all subtasks running"):
+			return errors.New(said)
+		default:
+			return harness.Stop("exit code %d: %s", code, said)
+		}
+	})
+}
+
 // rescale gives all jobs another parallelism. A job whose operators are all single keeps its own.
 func (r *rig) rescale(parallelism uint32) {
 	isOld := func(o *holdfastv1.Operator) bool { return o.GetParallelism() != 1 && o.GetParallelism() != parallelism }

@@ -132,7 +132,7 @@ func TestTime_AWindowIsWrittenOnce(t *testing.T) {
 	awaitHours("(10, 6), (11, 3)")
 	r.awaitDescribed("hours", "3 late at aggregate-1; 3 late at aggregate-2")
 	r.awaitDescribed("hours", "the last rows wait for newer records")
-	r.cluster.CommandLine().Must("stop", "hours", "--drain", "--savepoint-path", r.cluster.CheckpointDir("drained"))
+	r.drain("hours")
 	awaitHours("(10, 6), (11, 3), (12, 3)")
 }
 
@@ -153,7 +153,7 @@ func TestTime_ADrainedJobContinuesAfterAFutureRecord(t *testing.T) {
 	click(2020, 2999)
 	r.submit("years", script)
 	r.await("the first clicks", "SELECT n = 6 FROM progress")
-	r.cluster.CommandLine().Must("stop", "years", "--drain", "--savepoint-path", r.cluster.CheckpointDir("drained"))
+	r.drain("years")
 	r.cluster.WaitStatus("years", holdfastv1.JobStatus_JOB_STATUS_FINISHED)
 	r.submit("years", script, "-p", "2")
 	click(2020, 2021, 2999, 2022)

@@ -140,7 +140,7 @@ func TestTopics_LiveAndBacklogEqualPostgreSQL(t *testing.T) {
 		for _, condition := range views {
 			r.await("PostgreSQL's answer in a view", condition)
 		}
-		r.cluster.CommandLine().Must("stop", job, "--drain", "--savepoint-path", r.cluster.CheckpointDir(job+"-drained"))
+		r.drain(job)
 		for _, condition := range appended {
 			r.await("PostgreSQL's answer in a table that appends", condition)
 		}
@@ -190,7 +190,7 @@ func TestLookup_SeesWhatWasCommittedBeforeItsEvent(t *testing.T) {
 	clicks.write(`SELECT 0, now(), '{"id":0}'`)
 	r.await("a click that may still wait", "SELECT n = 4 FROM progress")
 	clicks.write(`SELECT 0, now(), '{"id":0}'`)
-	r.cluster.CommandLine().Must("stop", "seen", "--drain", "--savepoint-path", r.cluster.CheckpointDir("drained"))
+	r.drain("seen")
 	r.await("all clicks that were read before the drain", "SELECT count(found) = (SELECT 2 * n FROM progress) FROM seen")
 }
 
