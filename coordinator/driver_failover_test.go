@@ -344,3 +344,26 @@ func TestPublishers_EachNodeTriesALoginOnce(t *testing.T) {
 		t.Errorf("the publishers are %v, want %v; the problem is %v", tried, want, l.sink().Problem)
 	}
 }
+
+// A server opens its port before it answers, and until then its publishers still report the outage.
+func TestPublishers_WaitForAServerThatStarts(t *testing.T) {
+	p := newProbing(publishingLeader(t), "node", "other")
+	p.round("node", "other")
+	p.Must(&internalv1.Command{Command: &internalv1.Command_RecordSink{RecordSink: &internalv1.RecordSink{
+		JobId: "job", SinkId: p.sink().Id, Token: p.sink().Token, What: &internalv1.RecordSink_Problem{
+			Problem: coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_EXTERNAL, "connection refused", traits.ConnectionFailed, "true"),
+		},
+	}}})
+	for range 5 {
+		p.round("node", "other")
+	}
+	p.round()
+	p.pass(20 * time.Second)
+	if p.sink().NodeId != "node" {
+		t.Errorf("the sink has moved while its server was starting")
+	}
+	p.pass(20 * time.Second)
+	if p.sink().NodeId != "other" {
+		t.Errorf("no other node tries, although the server has had time to start")
+	}
+}

@@ -18,6 +18,8 @@ import (
 const (
 	// connectPatience is how long a publisher may report that it cannot connect before another node tries.
 	connectPatience = 3 * time.Second
+	// startPatience is how long a server may take to answer after an outage, since a probe only finds its port open.
+	startPatience = 30 * time.Second
 	// mostTries is the number of nodes after whose failure the target counts as the cause.
 	mostTries = 3
 )
@@ -30,6 +32,8 @@ type sinkTries struct {
 	// The publisher with `token` has reported its failure since `since`.
 	token uint64
 	since time.Time
+	// probeFailedAt is the last time at which a probe of the publisher's node failed too.
+	probeFailedAt time.Time
 	// `failed` has the message of each node that has failed.
 	failed map[string]string
 }
@@ -65,10 +69,14 @@ func (d *Driver) failsToConnect(now time.Time, j *internalv1.Job, s *internalv1.
 		t = &sinkTries{job: j.JobId, published: s.Published, failed: map[string]string{}}
 		d.tries[s.Id] = t
 	}
-	if t.token != s.Token || d.faultOf(now, s.NodeId, j.JobId, false) != nil { // if a probe fails too, the probes decide
-		t.token, t.since = s.Token, now
+	if t.token != s.Token {
+		t.token = s.Token
+		t.since = now
 	}
-	if now.Sub(t.since) < connectPatience {
+	if d.faultOf(now, s.NodeId, j.JobId, false) != nil { // if a probe fails too, the probes decide
+		t.probeFailedAt = now
+	}
+	if now.Sub(t.since) < connectPatience || now.Sub(t.probeFailedAt) < startPatience {
 		return false
 	}
 	t.failed[s.NodeId] = s.Problem.Message
