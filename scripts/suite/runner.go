@@ -68,8 +68,11 @@ func (r *runner) runJob(ctx context.Context, j *job) result {
 	args := j.args(r.flags)
 	stamp := r.stamp(j)
 	if j.group.command != "" {
-		// Checks need no timely turn on a core, and tests with clusters do.
-		r.execute(ctx, &res, process{args: append([]string{"nice"}, args...), env: r.env(j.group), limit: j.limit()}, nil)
+		// Checks in the background need no timely turn on a core, and tests with clusters do.
+		if j.group.background {
+			args = append([]string{"nice"}, args...)
+		}
+		r.execute(ctx, &res, process{args: args, env: r.env(j.group), limit: j.limit()}, nil)
 		if len(res.failures) == 0 {
 			res.passed = 1
 		}
