@@ -95,7 +95,7 @@ func (r *runner) stamp(j *job) string {
 	if r.memory == nil {
 		return ""
 	}
-	return r.memory.stamp(slices.Concat(j.group.env, j.args(r.flags)))
+	return r.memory.stamp(j.entries[0], slices.Concat(j.group.env, j.args(r.flags)))
 }
 
 func (r *runner) env(g *group) []string {

@@ -159,7 +159,7 @@ func TestMemory_ForgetsAPassWhenAFileOrASettingChanges(t *testing.T) {
 		require.NoError(t, os.WriteFile("input", []byte(text), 0o644))
 		m, err := openMemory(list("input"))
 		require.NoError(t, err)
-		return m.stamp(list("check"))
+		return m.stamp(entry{}, list("check"))
 	}
 	first := stamp("a", "1")
 	if stamp("a", "1") != first {
@@ -167,6 +167,41 @@ func TestMemory_ForgetsAPassWhenAFileOrASettingChanges(t *testing.T) {
 	}
 	if stamp("b", "1") == first || stamp("a", "2") == first {
 		t.Error("another file or setting has kept the stamp")
+	}
+}
+
+func TestMemory_KeepsOnlyTheScenariosOfOtherPackagesWhenATestChanges(t *testing.T) {
+	t.Chdir(t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	files := list("a/a_test.go", "b/b_test.go", "b/harness.go")
+	for _, file := range files {
+		require.NoError(t, os.MkdirAll(file[:1], 0o755))
+		require.NoError(t, os.WriteFile(file, nil, 0o644))
+	}
+	entries := map[string]entry{
+		"scenario a": {dir: "a", test: "TestA"},
+		"scenario b": {dir: "b", test: "TestB"},
+		"unit a":     {dir: "a"},
+		"check":      {},
+	}
+	keptAfterChanging := func(file string) (kept []string) {
+		before, err := openMemory(files)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(file, []byte("changed"), 0o644))
+		after, err := openMemory(files)
+		require.NoError(t, err)
+		for name, e := range entries {
+			if before.stamp(e, nil) == after.stamp(e, nil) {
+				kept = append(kept, name)
+			}
+		}
+		return kept
+	}
+	if kept := keptAfterChanging("b/b_test.go"); !slices.Equal(kept, list("scenario a")) {
+		t.Errorf("a change to a test of b has kept the passes of %q", kept)
+	}
+	if kept := keptAfterChanging("b/harness.go"); len(kept) > 0 {
+		t.Errorf("a change to the harness has kept the passes of %q", kept)
 	}
 }
 
