@@ -69,6 +69,22 @@ func TestFailover_HowLongASilentHostIsWaitedFor(t *testing.T) {
 	}
 }
 
+// A node that is short of memory or CPU time can lead and still be late with its own reports.
+func TestFailover_TheOnlyNodeKeepsItsWork(t *testing.T) {
+	l := newLeader(t)
+	l.SetVersion(feature.Failover.Version())
+	l.incarnations = map[string]string{"n1": "a"}
+	l.Node("n1", "a", "rocksdb")
+	l.Must(coordinator.Submit(coordinator.OnDisk(coordinator.CounterSpec("count")), "", "job"))
+	l.Must(coordinator.Splits("job", 0))
+	l.connect("n1", "s1", "i1", "p1")
+	l.pass(5 * time.Second)
+	l.session("s1")
+	if got := l.leavesAfter(); got != 15*time.Second {
+		t.Errorf("the subtask leaves after %s, want the session timeout", got)
+	}
+}
+
 func TestFailover_OnlyADeadHostCountsAgainstTheJob(t *testing.T) {
 	for refused, want := range map[bool]time.Duration{true: time.Second, false: 3 * time.Second} {
 		l := failingOver(t, asItIs)

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
@@ -82,7 +81,7 @@ func (s *Server) FailoverTimeout(job string, resumes bool) time.Duration {
 func (s *Server) movesSafely(job string, resumes bool) (yes bool) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		id, e := view.JobID(job)
-		yes = e == nil && view.Has(feature.Failover) && coordinator.MovesSafely(view.JobRecord(id), resumes)
+		yes = e == nil && view.MayFailOver() && coordinator.MovesSafely(view.JobRecord(id), resumes)
 	})
 	return yes
 }

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -41,7 +40,7 @@ const (
 
 // silenceWatch holds what the driver knows about silent nodes and abandoned streams.
 type silenceWatch struct {
-	// `enabled` is set if the cluster version and the session timeout allow a failover.
+	// `enabled` is set if the cluster and its session timeout allow a failover.
 	enabled bool
 	// awakeSince is when the leader's last own stall ended.
 	steppedAt, awakeSince time.Time
@@ -67,7 +66,7 @@ func (d *Driver) noteStep(now time.Time, view *coordinator.View) {
 }
 
 func (d *Driver) mayFailOver(view *coordinator.View) bool {
-	return view.Has(feature.Failover) && d.cfg.FailoverTimeout() > 0
+	return view.MayFailOver() && d.cfg.FailoverTimeout() > 0
 }
 
 // Overdue returns the nodes whose reports are late, and how long the next call can wait. It returns a node once for each silence. The

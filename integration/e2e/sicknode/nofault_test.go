@@ -79,6 +79,21 @@ func TestKafkaOutage_EndsNoAttemptAndBlamesNoNode(t *testing.T) {
 	}
 }
 
+func TestStall_OfTheOnlyNodeEndsNoAttempt(t *testing.T) {
+	const outlastsFailover = 7 * time.Second
+	r := &rig{t: t, c: harness.Processes(t, harness.Options{Size: 1, Files: true})}
+	c := r.startCrowd("go", "python-on-nodes", "sql")
+	c.watch(2*time.Second, func() {}) // the workers learn their timeout
+	began := time.Now()
+	r.c.Freeze(0)
+	<-time.After(outlastsFailover)
+	r.c.Thaw(0)
+	c.finish(began)
+	if c.moves > 0 {
+		t.Errorf("the jobs restarted %d times", c.moves)
+	}
+}
+
 // A crowd is several jobs under traffic, whose moves are counted.
 type crowd struct {
 	r       *rig
