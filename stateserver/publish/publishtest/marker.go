@@ -123,9 +123,9 @@ func (r Rig) markerGoneAndLagging(t *testing.T) {
 	first := l.Assign()
 	a := Start(t, r.Servers, l, first, Order{Point: crashpoint.CommitAnswered, Nth: 2})
 	l.AwaitPublished(t, 1)
+	first.Trust() // otherwise the next assignment would end the first publisher
 	second := l.Assign()
 	second.Lag()
-	first.Trust()
 	l.Complete(t, Batch("b", 20, 20))
 	a.Reached()
 	a.Stop()
