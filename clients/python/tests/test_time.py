@@ -364,6 +364,18 @@ def test_time_ends_before_the_input(begin):
     running.node.wait("end_of_input")
 
 
+def test_calm_source_ends_its_input_at_the_final_watermark(begin, monkeypatch):
+    """A calm source without splits sleeps until the next message, and none follows the final watermark."""
+    monkeypatch.setattr(SourceTimes, "sleep", lambda _: None)
+    running = begin(lambda env, source, _: env.from_source(source).print(), stop=0, states={})
+    told = running.node.wait("source_times")
+    while not told.last:
+        told = running.node.wait("source_times")
+    time.sleep(0.2)  # the attempt falls asleep
+    running.node.watermark(END)
+    running.node.wait("end_of_input")
+
+
 def test_operators_of_a_chain_fire_one_after_the_other(begin):
     """What the timers of the first one put out is in time for the second one."""
     class Later(Echo):

@@ -262,6 +262,8 @@ class Attempt:
             elif batch is not None:
                 self._process(batch)
                 last = batch.last
+            elif last and self.time is not None and self.time.ended():
+                break  # no message follows the final watermark
             else:
                 self.task.published.send()
                 self.task.metrics.read_gauges()
