@@ -84,7 +84,7 @@ class Sources(threading.Thread):
             run: Any = channel.stream_stream(RUN, simple.RunRequest.SerializeToString, simple.RunResponse.FromString)
             call = run(iter(up.get, None))
             silent, calls = _timer(FIRST_HEARTBEAT, call.cancel), Calls(self._makers, up.put)
-            silence = Silence(call.cancel)
+            silence = Silence(address, call.cancel)
             try:
                 for message in call:
                     silence.heard()

@@ -64,7 +64,7 @@ class Stream:
         heartbeat = threading.Thread(target=self._beat, name="holdfast-heartbeat", daemon=True)
         self._threads = [heartbeat]  # the threads that use the call, including gRPC's own
         self.call = run(self._requests())
-        self.silence = Silence(self.call.cancel)
+        self.silence = Silence(address, self.call.cancel)
         self.call.add_done_callback(lambda _: self._threads.append(threading.current_thread()))
         heartbeat.start()
 
