@@ -148,10 +148,30 @@ func (c child) batch(profiled bool) (s steps, err error) {
 	if err := c.freezeOthers(tid); err != nil {
 		return s, err
 	}
-	if _, err := c.stepToMark(tid, false); err != nil {
+	if err := c.runAloneToMark(tid); err != nil {
 		return s, err
 	}
 	return c.stepToMark(tid, profiled)
+}
+
+// runAloneToMark lets one thread run to its next mark at full speed. In single steps, a periodic timer would always be due. Its
+// goroutine would then starve the one that has yielded, because the runtime's monitor thread is frozen.
+func (c child) runAloneToMark(tid int) error {
+	for {
+		if err := unix.PtraceCont(tid, 0); err != nil {
+			return err
+		}
+		var status unix.WaitStatus
+		if _, err := c.wait(tid, &status); err != nil {
+			return err
+		}
+		if !status.Stopped() {
+			return errors.New("the child process ended at the start of a batch")
+		}
+		if status.StopSignal() == mark {
+			return nil
+		}
+	}
 }
 
 // stepToMark counts the instructions of a thread up to its next mark.

@@ -5,8 +5,11 @@ package instructions
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/holdfast-io/holdfast/internal/race"
 )
@@ -51,6 +54,39 @@ func TestCount_IsOfTheWorkAlone(t *testing.T) {
 	}
 	if more := counts[3000] - counts[1000]; len(counts) == 2 && (more == 0 || more%2000 != 0) {
 		t.Errorf("2000 steps of a loop take %d instructions", more)
+	}
+}
+
+// A goroutine that yields before its batch must get its turn again, although another one wakes every millisecond.
+func TestCount_ChildThatYieldsToATimer(t *testing.T) {
+	if race.Enabled {
+		t.Skip("single steps are slow")
+	}
+	if inChild() {
+		var wakeUps atomic.Int32
+		go func() {
+			for wakeUps.Add(1) < 100 {
+				time.Sleep(time.Millisecond)
+			}
+			panic("the goroutine that has yielded is starved")
+		}()
+		for range counted {
+			time.Sleep(2 * time.Millisecond)
+			wakeUps.Store(0)
+			stop()
+			runtime.Gosched()
+			stop()
+			loop(10)
+			stop()
+		}
+		return
+	}
+	_, err := count(t.Name(), false)
+	if errors.Is(err, errRefused) {
+		t.Skip(err)
+	}
+	if err != nil {
+		t.Fatal(err)
 	}
 }
 
