@@ -58,8 +58,9 @@ func (r *Run) CheckShown() {
 // an at-least-once sink each at least once.
 func (r *Run) CheckConsoleConsumer(in Input) {
 	r.T.Helper()
+	// The consumer stops when no record arrives within the timeout. Connecting and joining the group count towards it.
 	text := r.K.Tool("org.apache.kafka.tools.consumer.ConsoleConsumer", "--bootstrap-server", r.K.Bootstrap, "--topic", r.Job.Output,
-		"--from-beginning", "--isolation-level", "read_committed", "--timeout-ms", "5000")
+		"--from-beginning", "--isolation-level", "read_committed", "--timeout-ms", "30000")
 	got := map[string]int{}
 	for line := range strings.Lines(text) {
 		got[strings.TrimSpace(line)]++
