@@ -21,11 +21,11 @@ const joinedRecords = 1500
 func joined(parts ...any) string { return strings.Join(strings.Fields(fmt.Sprintln(parts...)), ",") }
 
 // threeJoins joins two streams in windows, in an interval, and as a table. The right one is slower, so values wait in the state.
-func threeJoins(env *holdfast.StreamExecutionEnvironment, out *lines) {
+func threeJoins(env *holdfast.StreamExecutionEnvironment, out *lines, rate float64) {
 	byKey := func(e event) string { return e.Key }
 	offset := func(e event) int64 { return e.At.UnixMilli() / 10 }
-	events := everyTenMs(env, "right", joinedRecords, 700)
-	left, right := holdfast.KeyBy(everyTenMs(env, "left", joinedRecords, 1000), byKey), holdfast.KeyBy(events, byKey)
+	events := everyTenMs(env, "right", joinedRecords, 0.7*rate)
+	left, right := holdfast.KeyBy(everyTenMs(env, "left", joinedRecords, rate), byKey), holdfast.KeyBy(events, byKey)
 	holdfast.WindowJoin(left, right, "window", holdfast.TumblingEventTimeWindows(time.Second), holdfast.InnerJoin(func(l, r event) (string, error) {
 		return joined("window", offset(l), offset(r)), nil
 	})).PrintTo(out)
@@ -76,7 +76,11 @@ func TestGoJoins_Rescale(t *testing.T) {
 		env := holdfast.GetExecutionEnvironment(slices.Concat(options, restore)...)
 		env.SetParallelism(parallelism)
 		env.EnableCheckpointing(100 * time.Millisecond)
-		threeJoins(env, out)
+		rate := 1000.0
+		if i+1 < len(parallelisms) {
+			rate = 50 // so that the input does not end before the stop
+		}
+		threeJoins(env, out, rate)
 		job, before, ended := harness.RandomName("joins"), len(out.all()), make(chan error, 1)
 		go func() { ended <- env.Execute(t.Context(), job) }()
 		if i+1 < len(parallelisms) {
