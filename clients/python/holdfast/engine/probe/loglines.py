@@ -39,8 +39,8 @@ class LogLines(logging.Handler):
         self._lines.append(probe.LogLine(time_ms=int(record.created * 1000), level=level, text=text))
 
     def take(self) -> list[probe.LogLine]:
-        """Returns the new lines, unless another slot is taking them. If the heartbeats of many slots queued for the lock, each would
-        wait for the interpreter's lock while holding this one, and their sessions could time out."""
+        """Returns the new lines, unless another slot is taking them. If the heartbeats of many slots queued for the lock, each
+        would wait for the interpreter's lock while holding this one, and their sessions could time out."""
         if not self._taking.acquire(blocking=False):
             return []
         try:
