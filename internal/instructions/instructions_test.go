@@ -59,19 +59,16 @@ func TestCount_IsOfTheWorkAlone(t *testing.T) {
 
 // A goroutine that yields before its batch must get its turn again, although another one wakes every millisecond.
 func TestCount_ChildThatYieldsToATimer(t *testing.T) {
-	if race.Enabled {
-		t.Skip("single steps are slow")
-	}
 	if inChild() {
 		var wakeUps atomic.Int32
 		go func() {
 			for wakeUps.Add(1) < 100 {
-				time.Sleep(time.Millisecond)
+				time.Sleep(time.Millisecond) // the periodic timer that this test is about
 			}
 			panic("the goroutine that has yielded is starved")
 		}()
 		for range counted {
-			time.Sleep(2 * time.Millisecond)
+			time.Sleep(2 * time.Millisecond) // lets the other goroutine set its timer before the batch
 			wakeUps.Store(0)
 			stop()
 			runtime.Gosched()
@@ -83,7 +80,7 @@ func TestCount_ChildThatYieldsToATimer(t *testing.T) {
 	}
 	_, err := count(t.Name(), false)
 	if errors.Is(err, errRefused) {
-		t.Skip(err)
+		t.Skip(err) // this platform has no counter, or forbids tracing a process
 	}
 	if err != nil {
 		t.Fatal(err)
