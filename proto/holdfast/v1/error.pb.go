@@ -106,7 +106,7 @@ const (
 	// The checkpoint completed, but writing it as a savepoint failed.
 	ErrorReason_ERROR_REASON_SAVEPOINT_FAILED ErrorReason = 38
 	// The marker of a sink in Kafka is gone, or was not written by this cluster. The user must decide (`holdfast sink
-	// resolve`). Metadata: sink, topic.
+	// resolve`). Metadata: sink, checkpoint.
 	ErrorReason_ERROR_REASON_SINK_MARKER_LOST ErrorReason = 39
 	// Another release has taken over the job and has running processes, or had some a moment ago, so this release stands
 	// by. UNAVAILABLE. Metadata: generation, release.
