@@ -126,7 +126,8 @@ func missing(a, b map[string]bool) (out []string) {
 func SharedFiles(t *testing.T, c *harness.Cluster, backend string) {
 	f := harness.StartFlusher(c, harness.FlusherConfig{
 		Job: "shares-" + backend, StateBackend: backend, Directory: c.CheckpointDir("shares"), CheckpointMs: 50, Pause: traffic,
-		Incremental: true, InlineThreshold: 1, Retained: 10, Keys: 5000, // of which few change
+		Incremental: true, InlineThreshold: 1, Keys: 5000, // of which few change
+		Retained: 100, // so that none is subsumed while it is read
 	})
 	c.WaitExported(f.JobID, c.WaitCheckpoint(f.JobID, 7).Id-1)
 	f.Check()
