@@ -21,7 +21,7 @@ LINT_ENV := GOGC=400 GOMEMLIMIT=6GiB
 unexport PYTHONDONTWRITEBYTECODE
 
 # The last release. CI takes its jobs through a rolling upgrade.
-RELEASE ?= 524eeef6
+RELEASE ?= 836860c0
 
 # How long each fuzzer runs.
 FUZZ_TIME ?= 5m

@@ -61,6 +61,7 @@ func python(t *testing.T, env []string, directory string) {
 	// The oldest comes first: it cannot ask for a fresh start, and would continue the jobs of another client.
 	releases := []string{
 		"python/7dd8138.whl", "python/2099ae3b.whl", "python/100a2751.whl", "python/e0ccdda4.whl", "python/6708fdef.whl", "python/524eeef6.whl",
+		"python/836860c0.whl",
 	}
 	for _, client := range append(releases, filepath.Join(check.Root(), "clients", "python")) {
 		t.Run(filepath.Base(client), func(t *testing.T) {

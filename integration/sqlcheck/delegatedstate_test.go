@@ -50,7 +50,8 @@ func TestDelegated_StoredStatesContinue(t *testing.T) {
 		state, err := os.ReadFile(filepath.Join(filepath.Dir(path), "state.txt"))
 		require.NoError(t, errors.Join(planErr, err, protojson.Unmarshal(bytes.ReplaceAll(text, []byte("$URL"), []byte(d.properties["url"])), c.plan)))
 		bulk := filepath.Base(filepath.Dir(path)) != "v1" // a job continues with the layouts that it was written with
-		c.job, err = relationaltest.NewWith(c.plan, 1, relationaltest.Options{Bulk: bulk, Options: relational.Options{Database: d.compute}})
+		paged := bytes.Contains(state, []byte("/pages"))
+		c.job, err = relationaltest.NewWith(c.plan, 1, relationaltest.Options{Bulk: bulk, Paged: paged, Options: relational.Options{Database: d.compute}})
 		require.NoError(t, err)
 		require.NoError(t, c.job.Continue(relationaltest.Image{State: string(state)}))
 		d.follow(path, []*comparison{c}, []string{"DELETE FROM t WHERE k < 0", "INSERT INTO t VALUES (0, 3, 'a')", "DELETE FROM t WHERE s < 'z'"})
