@@ -132,18 +132,23 @@ func (c *cluster) pending(t *testing.T, command []string, k *topics, job, backen
 	return c.launch(t, slices.Concat(command, []string{k.address}, k.ends), job, backend, env...)
 }
 
-// launch starts a program as the job of that name. It is killed when the test ends.
+// launch starts a program as the job of that name, with checkpoints and on a backend.
 func (c *cluster) launch(t *testing.T, command []string, job, backend string, env ...string) *process {
+	t.Helper()
+	env = append(slices.Clone(env), "HOLDFAST_STATE_BACKEND_TYPE="+backend, "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 s")
+	if backend != "memory" {
+		env = append(env, "HOLDFAST_EXECUTION_CHECKPOINTING_DIR=file://"+filepath.Dir(c.dir)+"/files/checkpoints")
+	}
+	return c.launchUnset(t, command, job, env...)
+}
+
+// launchUnset starts a program as the job of that name, with no further setting. It is killed when the test ends.
+func (c *cluster) launchUnset(t *testing.T, command []string, job string, env ...string) *process {
 	t.Helper()
 	ctx, kill := context.WithCancel(context.Background())
 	p := &process{ended: make(chan struct{})}
 	p.cmd = exec.CommandContext(ctx, command[0], command[1:]...)
-	p.cmd.Env = slices.Concat(c.env, env, []string{
-		"HOLDFAST_JOB_NAME=" + job, "HOLDFAST_STATE_BACKEND_TYPE=" + backend, "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 s",
-	})
-	if backend != "memory" {
-		p.cmd.Env = append(p.cmd.Env, "HOLDFAST_EXECUTION_CHECKPOINTING_DIR=file://"+filepath.Dir(c.dir)+"/files/checkpoints")
-	}
+	p.cmd.Env = slices.Concat(c.env, env, []string{"HOLDFAST_JOB_NAME=" + job})
 	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.log
 	if err := p.cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -38,6 +38,12 @@ func TestServed(t *testing.T) {
 			s.serve(t)
 			s.expectContinued(t, builds)
 			s.expectSchemaOfThisBuild(t)
+			if len(s.db.Query(t, "SELECT 1 FROM pg_tables WHERE tablename = 'scripted'")) > 0 { // stores have it from 0.6.0 on
+				s.expectScripted(t)
+				s.script(t)
+				s.change(t)
+				s.expectScripted(t)
+			}
 
 			// This build's plan of a new view joins the release's plan, and shares its stored tables.
 			s.db.Query(t, `CREATE VIEW expected.added AS SELECT country, min(cents) FROM orders o JOIN customers c ON c.id = o.customer GROUP BY 1;
@@ -64,6 +70,10 @@ func writeServed(t *testing.T, store string) {
 	forward(t, database, db.Address)
 	s := served{start(t, release+"/bin", root, append(withSlots, fixedAddresses)...), db, databaseURL}
 	s.declare(t)
+	db.Query(t, "CREATE FUNCTION lines() RETURNS TABLE (line text) LANGUAGE sql AS 'SELECT line FROM public.log'")
+	s.script(t)
+	poll(t, "the table of the script", func() bool { return len(db.Query(t, "SELECT 1 FROM pg_tables WHERE tablename = 'scripted'")) > 0 })
+	s.expectScripted(t)
 	builds := s.builds(t)
 	t.Log(strings.Join(builds, "\n"))
 	check.Write(t, root+"/builds.txt", builds)
@@ -95,6 +105,21 @@ func (s served) serve(t *testing.T, flags ...string) {
 		"sql", "serve", "--database", s.url, "--password", "${env:HOLDFAST_SECRET_PG}",
 		"--set", "execution.checkpointing.dir=file://" + filepath.Dir(s.dir) + "/files/checkpoints",
 	}, flags...)...)
+}
+
+// scriptedQuery has a natural key, and yet its table has the column _holdfast_key (rule Q174 of internal/sql).
+const scriptedQuery = "SELECT line, count(*) FROM lines() WHERE line > '' GROUP BY 1"
+
+// script submits a job of its own for scriptedQuery.
+func (s served) script(t *testing.T) {
+	t.Helper()
+	s.run(t, "sql", "--name", "scripted", "--database", s.url, "--password", "${env:HOLDFAST_SECRET_PG}",
+		"--set", "execution.checkpointing.dir=file://"+filepath.Dir(s.dir)+"/files/checkpoints", "-c", "CREATE MATERIALIZED VIEW scripted AS "+scriptedQuery)
+}
+
+func (s served) expectScripted(t *testing.T) {
+	t.Helper()
+	awaitRows(t, s.db, "SELECT line, count FROM scripted WHERE _holdfast_key IS NOT NULL", s.db.Query(t, scriptedQuery))
 }
 
 // declare serves the views of served/views.sql, and waits until they have followed some changes.
