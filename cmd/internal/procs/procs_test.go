@@ -33,6 +33,15 @@ func TestMain(m *testing.M) {
 	case "wait":
 		fmt.Println("ready")
 		<-time.After(10 * time.Minute)
+	case "again":
+		// Executes itself many times, as a node does once under a small memory limit.
+		left, _ := strconv.Atoi(os.Getenv("LEFT"))
+		if left > 0 {
+			_ = os.Setenv("LEFT", strconv.Itoa(left-1))
+			panic(syscall.Exec(os.Args[0], os.Args, os.Environ()))
+		}
+		_ = os.WriteFile(os.Args[1], nil, 0o600)
+		<-time.After(10 * time.Minute)
 	case "stubborn":
 		signal.Ignore(syscall.SIGTERM)
 		fmt.Println("ready")

@@ -12,8 +12,10 @@ import (
 const (
 	stateField      = 0
 	parentField     = 1
+	flagsField      = 6
 	userTimeField   = 11
 	systemTimeField = 12
+	threadsField    = 17
 )
 
 var tracerLine = regexp.MustCompile(`(?m)^TracerPid:\s*([1-9]\d*)$`)
@@ -23,14 +25,26 @@ func procFile(pid int, name string) (string, error) {
 	return string(raw), err
 }
 
+// statFields returns the fields of /proc/PID/stat after the program's name, which may contain anything.
+func statFields(pid int) ([]string, error) {
+	stat, err := procFile(pid, "stat")
+	if err != nil {
+		return nil, err
+	}
+	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
+	if len(fields) <= threadsField {
+		return nil, fmt.Errorf("pid %d has ended", pid)
+	}
+	return fields, nil
+}
+
 // StatusOf returns the status of a process, or an error if the process has ended.
 func StatusOf(pid int) (Status, error) {
-	stat, err := procFile(pid, "stat")
+	fields, err := statFields(pid)
 	if err != nil {
 		return Status{}, err
 	}
-	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:]) // the program's name may contain anything
-	if len(fields) <= systemTimeField || fields[stateField] == "Z" {
+	if fields[stateField] == "Z" {
 		return Status{}, fmt.Errorf("pid %d has ended", pid)
 	}
 	s := Status{Stopped: strings.EqualFold(fields[stateField], "T"), CPU: fields[userTimeField] + " " + fields[systemTimeField]}
