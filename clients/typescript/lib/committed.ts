@@ -14,8 +14,8 @@ export interface Committed<T> {
   valueIds: string[]
   /** The id of the sink. It changes with every restore, new version and rescale. */
   sink: string
-  /** Increases with each batch of one sink id. */
-  position: number
+  /** Increases with each batch of one sink id. It can exceed 2^53, so never convert it to a number. */
+  position: bigint
   /** Aborts when the node stops waiting for the function. The node will then send the batch again. */
   signal: AbortSignal
   /** Reports a value that the target will never accept. The job's policy for failed records applies to that value. */
@@ -33,7 +33,7 @@ export function committedWork<T>(f: (batch: Committed<T>) => unknown, codec: Cod
         reasons[index] = String(reason).slice(0, REASON_CHARACTERS)
       }
       const [values, valueIds] = [offsets.map((_, row) => cells.read(codec, row)), offsets.map((offset) => `${id}/${offset}`)]
-      await f({ values, id, valueIds, sink, position: Number(position), signal, reject })
+      await f({ values, id, valueIds, sink, position, signal, reject })
       return reasons.flatMap((reason, index) => ({ index, reason }))
     },
   }

@@ -252,6 +252,7 @@ describe("connectors", { concurrency: 4 }, () => {
     await run(hf.fromValues([new Date(1)]).forEachCommitted(f, { timeout: 300 }))
     assert.deepEqual(seen.slice(1, 3), [seen[0], seen[0]])
     assert.deepEqual(seen[0]?.[0], [new Date(1)])
+    assert.equal(typeof seen[0]?.[2], "bigint") // after a recovery, positions are above 2^54
   })
 
   test("a rejected value stops the sink", async () => {
