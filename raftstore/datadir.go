@@ -63,6 +63,8 @@ type identityRecord struct {
 	Seed *seedRecord `json:"seed,omitempty"`
 	// Survivor has this node's name and address from the moment a recovery is confirmed until the directory has its new identity.
 	Survivor *initialRecord `json:"survivor,omitempty"`
+	// UpToDate lists, for as long, the ids of the jobs that have no checkpoint beyond this node's log.
+	UpToDate []string `json:"up_to_date,omitempty"`
 	// Replaces lists the ids of the clusters that recoveries on this directory have replaced.
 	Replaces []string `json:"replaces,omitempty"`
 	// ReplacedBy is the name of the survivor that has replaced this node's cluster, once this node has learned of that.

@@ -87,17 +87,19 @@ func (n *Node) keepsLeader(ctx context.Context) bool {
 
 // BeginRecovery records on disk that this node replaces its cluster with a new one, of which it is the only member. The decision is
 // final. From now on the node tells the other members to stop, and the next [Open] of the data directory creates the new cluster.
+// `upToDate` lists the ids of the jobs that have no checkpoint beyond this node's log.
 //
 // # Errors
 //
 // It returns the errors of [Node.Survival].
-func (n *Node) BeginRecovery(ctx context.Context) error {
+func (n *Node) BeginRecovery(ctx context.Context, upToDate ...string) error {
 	if _, err := n.countVoters(ctx); err != nil {
 		return err
 	}
 	err := n.self.update(func(r *identityRecord) {
 		if r.Survivor == nil {
 			r.Survivor = &initialRecord{Name: n.Name(), Address: n.Address()}
+			r.UpToDate = upToDate
 			r.Replaces = append(slices.Clone(r.Replaces), r.ClusterID)
 		}
 	})
@@ -137,7 +139,7 @@ func (d *dataDir) becomeNewCluster(old identityRecord, cfg Config) (identityReco
 		return old, err
 	}
 	seed := &seedRecord{ClusterID: old.ClusterID, SnapshotIndex: r.index, Index: r.index + refoundStep, Term: r.term + 1}
-	if err := r.fsm.writeSeed(d, seed); err != nil {
+	if err := r.fsm.writeSeed(d, seed, old.UpToDate); err != nil {
 		return old, err
 	}
 	self := *old.Survivor

@@ -64,7 +64,7 @@ func Refound(in io.Reader, dataDir string) (info SnapshotInfo, err error) {
 		ClusterID: info.ClusterID, SnapshotIndex: info.Index, Sum: info.Sum,
 		Index: info.Index + refoundStep, Term: info.Term + 1,
 	}
-	if err := f.writeSeed(dir, seed); err != nil {
+	if err := f.writeSeed(dir, seed, nil); err != nil {
 		return info, fmt.Errorf("raftstore: write the state of the new cluster: %w", err)
 	}
 	// Write the identity last. Without an identity, an incomplete directory cannot be mistaken for a member's.
@@ -93,9 +93,10 @@ func mustBeEmpty(path string) error {
 }
 
 // writeSeed converts the state into the state of a new cluster, and writes the result to the seed file.
-func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord) error {
+func (f *fsm) writeSeed(dir *dataDir, seed *seedRecord, upToDate []string) error {
 	f.mu.Lock()
 	f.machine.Refound(seed.Index)
+	f.machine.DoubtProgramSinks(upToDate)
 	f.lastIndex = seed.Index
 	view := f.capture()
 	broken := f.keyed.broken

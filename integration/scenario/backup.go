@@ -33,7 +33,7 @@ func RestoreFromSnapshot(t *testing.T, c *harness.Cluster) {
 	c.WaitCounted("with", 100)
 	c.WaitCheckpoint("with", 0)
 
-	file := saveSnapshot(t, c, c.Followers()[0])
+	file := SaveSnapshot(t, c, c.Followers()[0])
 	info, err := raftstore.InspectSnapshot(bytes.NewReader(file))
 	require.NoError(t, err)
 	saved := jobIn(t, info, "with")
@@ -71,8 +71,8 @@ func RestoreFromSnapshot(t *testing.T, c *harness.Cluster) {
 	c.VerifyReplicas()
 }
 
-// saveSnapshot gets the file of one node.
-func saveSnapshot(t *testing.T, c *harness.Cluster, i int) []byte {
+// SaveSnapshot gets the file of one node.
+func SaveSnapshot(t *testing.T, c *harness.Cluster, i int) []byte {
 	t.Helper()
 	var file []byte
 	harness.Until(t, "a snapshot", func() error {

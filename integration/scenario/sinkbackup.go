@@ -26,7 +26,7 @@ func SinkBackup(t *testing.T, c *harness.Cluster, cfg harness.FlusherConfig, tar
 	f := harness.StartFlusher(c, cfg)
 	k := &sinkKills{t: t, c: c, f: f}
 	k.progress()
-	file := saveSnapshot(t, c, c.Followers()[0])
+	file := SaveSnapshot(t, c, c.Followers()[0])
 	k.progress()
 	f.Quiesce()
 	c.WaitCheckpoint(f.JobID, c.Completed(f.JobID)+1)

@@ -3,6 +3,7 @@ package program
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -39,7 +40,11 @@ func (t *target) Marker(_ context.Context, s publish.Sequence) (publish.Found, e
 	if t.marker.N < s.Published {
 		t.marker = publish.Marker{N: s.Published}
 	}
-	return publish.Found{Marker: new(t.marker), Version: t.marker.Text(t.id)}, nil
+	found := publish.Found{Marker: new(t.marker), Version: t.marker.Text(t.id)}
+	if s.OpenedUnknown {
+		found.Doubt = errors.New("another cluster may have delivered later output to this function, which would get that output again at higher positions")
+	}
+	return found, nil
 }
 
 // Due implements [publish.Target].
