@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/demo"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
 func (a *app) demoKafkaCommand() *cobra.Command {
@@ -47,7 +48,7 @@ must need neither TLS nor a login.`,
 		if *count < 1 {
 			return exit.Errorf(exit.Usage, "--count must be at least 1, got %d", *count)
 		}
-		return a.demoTopic(args).Read(ctx, *count, a.Stdout)
+		return a.demoTopic(args).Read(ctx, *count, render.ForData(a.Stdout))
 	})
 	return cmd
 }

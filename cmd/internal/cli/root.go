@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/sql"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/state"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/version"
 )
 
@@ -78,7 +79,7 @@ func (a *app) versionCommand() *cobra.Command {
 
 // Main runs the command line and returns its exit code.
 func Main(args []string, stdout, stderr io.Writer) exit.Code {
-	a := &app{&core.App{Stdout: stdout, Stderr: stderr, Command: "holdfast"}}
+	a := &app{&core.App{Stdout: render.NewOutput(stdout), Stderr: render.NewOutput(stderr), Command: "holdfast"}}
 	return a.Execute(a.root(), args)
 }
 

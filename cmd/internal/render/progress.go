@@ -12,6 +12,9 @@ import (
 // `quiet` is how long a wait may last before progress is shown.
 const quiet = 2 * time.Second
 
+// clearLine empties the terminal's current line, and returns to its start.
+var clearLine = own + "\r" + Control("K")
+
 // Progress shows what a command is waiting for once the wait exceeds two seconds: as one updating line on a terminal, and
 // otherwise as a new line every five seconds.
 type Progress struct {
@@ -71,7 +74,7 @@ func (p *Progress) draw(since time.Duration) {
 	defer p.mu.Unlock()
 	line := fmt.Sprintf("holdfast: %s (%d s)", p.what, int(since.Seconds()))
 	if p.tty {
-		fmt.Fprint(p.w, "\r\x1b[K"+line)
+		fmt.Fprint(p.w, clearLine+line)
 		p.drawn = true
 		return
 	}
@@ -80,6 +83,6 @@ func (p *Progress) draw(since time.Duration) {
 
 func (p *Progress) clear() {
 	if p.drawn {
-		fmt.Fprint(p.w, "\r\x1b[K")
+		fmt.Fprint(p.w, clearLine)
 	}
 }

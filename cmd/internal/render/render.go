@@ -43,11 +43,11 @@ type Table struct {
 	Spare []string
 }
 
-// Add appends a row of cells, each printed with %v.
+// Add appends a row of cells, each printed with %v on one line.
 func (t *Table) Add(cells ...any) {
 	row := make([]string, len(cells))
 	for i, c := range cells {
-		row[i] = fmt.Sprint(c)
+		row[i] = Printable(fmt.Sprint(c))
 	}
 	t.Rows = append(t.Rows, row)
 }
@@ -113,6 +113,6 @@ func Minute(ms int64) string {
 
 // IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
+	f, ok := underlying(w).(*os.File)
 	return ok && isatty.IsTerminal(f.Fd())
 }

@@ -60,7 +60,7 @@ func TestStyle_OnlyWhereItIsOn(t *testing.T) {
 	if got := StyleFor(&bytes.Buffer{}).Red("x"); got != "x" {
 		t.Fatalf("a buffer is no terminal: %q", got)
 	}
-	if got := (Style{on: true}).Red("x"); got != "\x1b[31mx\x1b[0m" {
+	if got := (Style{on: true}).Red("x"); got != Control("31m")+"x"+Control("0m") {
 		t.Fatalf("%q", got)
 	}
 }
@@ -98,15 +98,15 @@ func TestWrap_BetweenWords(t *testing.T) {
 }
 
 func TestHead_KeepsTheTopInSight(t *testing.T) {
-	text := "\x1b[1mname\x1b[0m\n0123456789ab\nlast\n"
+	text := Style{on: true}.Bold("name") + "\n0123456789ab\nlast\n"
 	for _, c := range []struct {
 		columns, rows int
 		want          string
 		left          int
 	}{
 		{10, 4, text, 0},
-		{10, 3, "\x1b[1mname\x1b[0m\n0123456789ab\n", 1}, // the second line takes two rows
-		{10, 1, "\x1b[1mname\x1b[0m\n", 3},
+		{10, 3, Style{on: true}.Bold("name") + "\n0123456789ab\n", 1}, // the second line takes two rows
+		{10, 1, Style{on: true}.Bold("name") + "\n", 3},
 		{0, 0, text, 0},
 	} {
 		if got, left := Head(text, c.columns, c.rows); got != c.want || left != c.left {

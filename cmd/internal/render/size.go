@@ -11,7 +11,7 @@ import (
 
 // Size returns the size of a terminal in characters, or 0, 0 if w is not a terminal or its size is unknown.
 func Size(w io.Writer) (columns, rows int) {
-	f, ok := w.(*os.File)
+	f, ok := underlying(w).(*os.File)
 	if !ok {
 		return 0, 0
 	}
@@ -85,7 +85,7 @@ func Head(text string, columns, rows int) (head string, left int) {
 func visible(line string) (n int) {
 	line = strings.TrimRight(line, "\n")
 	for line != "" {
-		if rest, ok := strings.CutPrefix(line, "\x1b["); ok {
+		if rest, ok := strings.CutPrefix(line, Control("")); ok {
 			_, line, _ = strings.Cut(rest, "m")
 			continue
 		}

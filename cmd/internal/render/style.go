@@ -19,7 +19,7 @@ func (s Style) wrap(code, text string) string {
 	if !s.on || text == "" {
 		return text
 	}
-	return "\x1b[" + code + "m" + text + "\x1b[0m"
+	return Control(code+"m") + text + Control("0m")
 }
 
 // Bold highlights the subject of a line.

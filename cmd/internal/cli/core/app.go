@@ -261,10 +261,15 @@ func usage(cmd *cobra.Command, names []string) error {
 // fieldIndent is the column at which field values begin.
 const fieldIndent = 13
 
-// WriteField prints a name and a value. On a terminal, the value is wrapped.
+// WriteField prints a name and a value. Further lines of the value are indented, so that none looks like a field. On a terminal, the
+// value is wrapped.
 func (a *App) WriteField(w io.Writer, name, format string, args ...any) {
 	columns, _ := render.Size(a.Stdout)
-	fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(fmt.Sprintf(format, args...), columns, fieldIndent))
+	lines := strings.Split(fmt.Sprintf(format, args...), "\n")
+	for _, line := range lines {
+		fmt.Fprintf(w, "%-*s%s\n", fieldIndent, name, render.Wrap(line, columns, fieldIndent))
+		name = ""
+	}
 }
 
 // recovered turns a command's panic into one line and an exit code. Package bug handles panics in other goroutines.

@@ -118,7 +118,7 @@ func (w *watcher) show(s Screen) error {
 func (w *watcher) draw(text []byte, first bool) {
 	clear := ""
 	if first {
-		clear = "\x1b[2J"
+		clear = render.Control("2J")
 	}
 	// Two rows are above the text, and one stays free for the output that follows Ctrl-C.
 	const around = 3
@@ -129,8 +129,8 @@ func (w *watcher) draw(text []byte, first bool) {
 		shown += w.app.Style.Dim(fmt.Sprintf("%d more lines; enlarge the window to see them", left)) + "\n"
 	}
 	head := w.app.Style.Dim(time.Now().Format("15:04:05") + "  Ctrl-C ends")
-	shown = strings.ReplaceAll(shown, "\n", "\x1b[K\n")
-	fmt.Fprintf(w.app.Stdout, "%s\x1b[H%s\x1b[K\n\x1b[K\n%s\x1b[J", clear, head, shown)
+	lines := strings.ReplaceAll(head+"\n\n"+shown, "\n", render.Control("K")+"\n")
+	fmt.Fprint(w.app.Stdout, clear+render.Control("H")+lines+render.Control("J"))
 }
 
 // trouble tells the user that no node answers, without repeating the same message. The watch continues.

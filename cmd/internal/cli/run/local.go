@@ -26,7 +26,7 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 	node := core.PrivateNode{Dir: dir, Fresh: f.release.fresh, DataRoots: f.dataRoots}
 	f.release.fresh = false // the old state goes with the node's directory, and a restarted process must not drop the new state
 	if a.Format != render.FormatJSON {
-		base.Stdout, base.Stderr = a.Stdout, &failureLog{out: a.Stderr}
+		base.Stdout, base.Stderr = render.ForData(a.Stdout), &failureLog{out: render.ForLog(a.Stderr)}
 	}
 	var err, interrupted error
 	var settled bool

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
+
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
 // OrDash returns s, or "-" if s is empty.
@@ -56,15 +57,5 @@ func NodeText(name, id string) string {
 	return OrDash(id)
 }
 
-// Printable returns user-supplied text as a single line that cannot control a terminal. Unprintable characters are escaped.
-func Printable(text string) string {
-	var b strings.Builder
-	for _, r := range text {
-		if strconv.IsGraphic(r) {
-			b.WriteRune(r)
-		} else {
-			b.WriteString(strings.Trim(strconv.QuoteRune(r), "'"))
-		}
-	}
-	return b.String()
-}
+// Printable is render.Printable.
+func Printable(text string) string { return render.Printable(text) }
