@@ -149,6 +149,7 @@ func TestCharts_WrongValuesAreNamed(t *testing.T) {
 		"config has rest-listen":            cluster("config.rest-listen=:1"),
 		"no place for secrets":              cluster("config.s3.secret-key=x"),
 		"set access.restricted":             cluster("access.administrators={ann}"),
+		"set access.allowAnonymous":         cluster("tls.source=none"),
 		"anybody can join":                  cluster("access.restricted=true,tls.source=none"),
 		"database.secret is not set":        {serveChart(t), withImage},
 		"/jobName":                          job("jobName=<img>"),

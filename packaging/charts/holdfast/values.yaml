@@ -32,7 +32,7 @@ tls:
   #                 new ones each time.
   #   cert-manager  cert-manager makes and renews them.
   #   secrets       you make the Secrets.
-  #   none          no TLS: whoever reaches a pod may read and change all state.
+  #   none          no TLS: whoever reaches a pod may read and change all state. It needs access.allowAnonymous.
   source: generated
   # Clients that get a certificate, in the Secret NAME-CLIENT-tls. There is always one for admin.
   clients: [jobs]
@@ -56,6 +56,8 @@ access:
   tokensSecret: ""
   # true: clients with a token need no certificate.
   certificateOptional: false
+  # true: confirms that tls.source may be none, which admits anybody.
+  allowAnonymous: false
 
 # Backups on a schedule, as the keys backup.*: directory, interval, offset, num-retained, savepoints.
 backup: {}

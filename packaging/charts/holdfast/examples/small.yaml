@@ -1,5 +1,6 @@
 # One node without TLS, to try Holdfast out.
 tls: {source: none}
+access: {allowAnonymous: true}
 rest: true
 console: true
 nodes:

@@ -47,7 +47,7 @@ labels:
 {{/* holdfast.yaml of nodes and agents, also of the sidecars of jobs. */}}
 {{- define "holdfast.config" -}}
 {{- range include "holdfast.keys" (list "" .Values.config) | splitList "\n" -}}
-{{- if regexMatch "^(name|data-dir|initial-cluster|join|agent|(peer-)?advertise|([a-z]+-)?listen|listen-socket|access\\.(administrators|tokens\\.file)|(tls|backup)\\..*)$" . -}}
+{{- if regexMatch "^(name|data-dir|initial-cluster|join|agent|(peer-)?advertise|([a-z]+-)?listen|listen-socket|access\\.(administrators|allow-anonymous|tokens\\.file)|(tls|backup)\\..*)$" . -}}
 {{- fail (printf "config has %s, which the chart sets: see values.yaml" .) -}}
 {{- else if regexMatch "(secret[-.]key|session[-.]token|client-secret)$" . -}}
 {{- fail (printf "config has %s, and is no place for secrets: give the key's variable by envFrom" .) -}}
@@ -58,12 +58,15 @@ labels:
 {{- with .Values.access -}}
 {{- if and .restricted (eq $.Values.tls.source "none") -}}
 {{- fail "access.restricted is set and tls.source is none: without TLS anybody can join as a node" -}}
+{{- else if and (eq $.Values.tls.source "none") (not .allowAnonymous) -}}
+{{- fail "tls.source is none, so whoever reaches a pod can read and change all state: choose another source, or set access.allowAnonymous if that is intended" -}}
 {{- else if .restricted -}}
 {{- $_ := set $own "access.administrators" (prepend .administrators "admin" | uniq | join ",") -}}
 {{- else if .administrators -}}
 {{- fail "access.administrators restricts all others to what is granted: set access.restricted, too" -}}
 {{- end -}}
 {{- end -}}
+{{- if eq .Values.tls.source "none" }}{{ $_ := set $own "access.allow-anonymous" true }}{{ end -}}
 {{- with .Values.backup }}{{ $_ := set $own "backup" . }}{{ end -}}
 {{ toYaml (merge $own .Values.config) }}
 {{- end }}
@@ -124,7 +127,7 @@ livenessProbe:
   httpGet: {path: /healthz, port: metrics}
   timeoutSeconds: 5
 readinessProbe:
-  httpGet: {path: /readyz, port: metrics}
+  httpGet: {path: /readyz/serving, port: metrics}
   periodSeconds: 2
   timeoutSeconds: 2
 resources: {{ toJson (index . 1).resources }}
