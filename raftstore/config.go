@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
 	"strings"
 	"time"
@@ -38,6 +39,8 @@ type Config struct {
 	// PeerTLS names the files that secure connections between nodes: either all three, or none for no TLS. The certificate must be
 	// valid for <NodeName>.node.holdfast, as both client and server.
 	PeerTLS tlsfiles.Files
+	// GuardPeers wraps the listener of the peer port, to keep callers out. It may be nil.
+	GuardPeers func(net.Listener) net.Listener
 	// InitialCluster lists all initial members, including this node. Every node must have the same list, in any order. If the list
 	// is empty, a new data directory becomes a single-node cluster. The list is ignored once the node belongs to a cluster.
 	InitialCluster []InitialMember

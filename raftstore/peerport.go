@@ -49,6 +49,9 @@ func listenPeers(cfg Config, self *identity, applied func() uint64, unfit func(r
 	if err != nil {
 		return nil, ListenError("peer-listen", cfg.PeerListen, err)
 	}
+	if cfg.GuardPeers != nil {
+		ln = cfg.GuardPeers(ln)
+	}
 	advertise := cfg.PeerAdvertise
 	setDefault(&advertise, cfg.listedAddress())
 	if tcp, ok := ln.Addr().(*net.TCPAddr); advertise == "" && ok {

@@ -118,7 +118,13 @@ func (n Node) addresses() []Conflict {
 				"set the host name or IP address by which clients reach this node"})
 			continue
 		}
-		if ip := net.ParseIP(host); a.advised || a.tls.CertFile != "" || n.InsecureListen || host == "localhost" || ip != nil && ip.IsLoopback() {
+		if ip := net.ParseIP(host); a.advised || host == "localhost" || ip != nil && ip.IsLoopback() {
+			continue
+		}
+		if a.tls.CertFile != "" || n.InsecureListen {
+			if a.certKey != "" {
+				out = append(out, n.anonymousConflict(a.key, a.address)...)
+			}
 			continue
 		}
 		c := Conflict{Key: a.key, Message: a.address + " is not a loopback address, and this port has no TLS: anyone who reaches it " +
@@ -129,6 +135,7 @@ func (n Node) addresses() []Conflict {
 				"use 127.0.0.1, or set insecure-listen if the network is trusted"
 		case a.tls != (TLSPort{}):
 			c.Needs = a.certKey // the other files are set, and the certificate differs from node to node
+			out = append(out, n.anonymousConflict(a.key, a.address)...)
 		}
 		out = append(out, c)
 	}

@@ -25,8 +25,8 @@ func TestTLS_HalfConfigured(t *testing.T) {
 		"tls.peer: {cert-file: p.crt, key-file: p.key}": "hf.yaml:1: tls.peer.cert-file: tls.peer.ca-file is not set, and tls.peer.cert-file is p.crt, and nodes always verify each other's certificates, so their CA certificates are needed",
 		"tls.peer.ca-file: ca.crt":                      "hf.yaml:1: tls.peer.ca-file: tls.peer.cert-file is not set, and tls.peer.ca-file is ca.crt, and nodes always verify each other's certificates, so this node needs one",
 		peer:                                            "",
-		"tls.client: {cert-file: c.crt, key-file: c.key}\nlisten: 0.0.0.0:7070": "",
-		peer + "\npeer-listen: 0.0.0.0:7080":                                    "",
+		"tls.client: {cert-file: c.crt, key-file: c.key, ca-file: ca.crt}\nlisten: 0.0.0.0:7070": "",
+		peer + "\npeer-listen: 0.0.0.0:7080":                                                     "",
 		peer + "\nlisten: 0.0.0.0:7070": "hf.yaml:2: listen: 0.0.0.0:7070 is not a loopback address, and this port has no TLS: anyone who reaches it could read and change state; " +
 			"set tls.client.cert-file, use 127.0.0.1, or set insecure-listen if the network is trusted",
 		"peer-listen: 0.0.0.0:7080": "hf.yaml:1: peer-listen: 0.0.0.0:7080 is not a loopback address, and this port has no TLS: anyone who reaches it could read and change state; " +

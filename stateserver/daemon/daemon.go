@@ -106,7 +106,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		return nil, err
 	}
 	rc := cfg.Raft
-	rc.PeerTLS = peerFiles(cfg.TLS.Peer)
+	rc.PeerTLS, rc.GuardPeers = peerFiles(cfg.TLS.Peer), cfg.guardPeers
 	rc.DataDir, rc.NodeName, rc.InitialCluster = cfg.DataDir, cfg.Name, cfg.initialMembers()
 	rc.Join, rc.Agent = cfg.Join, cfg.Agent
 	rc.OnWait = metrics.waits

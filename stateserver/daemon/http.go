@@ -56,7 +56,7 @@ func listenHTTP(cfg Config, registry *prometheus.Registry) (*httpPort, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen for metrics: %w", err)
 	}
-	p := &httpPort{lis: lis, done: make(chan struct{})}
+	p := &httpPort{lis: cfg.guardMetrics(lis), done: make(chan struct{})}
 	p.server = &http.Server{
 		Handler: http.MaxBytesHandler(p.routes(cfg, registry), httpBodyBytes), MaxHeaderBytes: webHeaderBytes,
 		ReadHeaderTimeout: httpHeaderTimeout, WriteTimeout: httpWriteTimeout, IdleTimeout: webIdleTimeout,
@@ -64,7 +64,7 @@ func listenHTTP(cfg Config, registry *prometheus.Registry) (*httpPort, error) {
 	}
 	go func() {
 		defer close(p.done)
-		if err := p.server.Serve(lis); !errors.Is(err, http.ErrServerClosed) {
+		if err := p.server.Serve(p.lis); !errors.Is(err, http.ErrServerClosed) {
 			cfg.Logger.Error("a port stopped serving", "port", "metrics", "err", err)
 		}
 	}()

@@ -16,6 +16,7 @@ func listenClients(cfg Config) ([]net.Listener, error) {
 	if err != nil {
 		return nil, raftstore.ListenError("listen", cfg.Listen, err)
 	}
+	port = cfg.guardClients(port)
 	if cfg.ListenSocket == "" {
 		return []net.Listener{port}, nil
 	}

@@ -45,6 +45,11 @@ func listenWeb(cfg Config) (*webPorts, error) {
 		w.close()
 		return nil, err
 	}
+	for _, p := range []*webPort{w.rest, w.console} {
+		if p != nil {
+			p.lis = cfg.guardClients(p.lis)
+		}
+	}
 	return &w, nil
 }
 

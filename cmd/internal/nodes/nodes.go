@@ -63,7 +63,7 @@ func Create(dir string, n, basePort int, tlsDir string) (*Cluster, error) {
 	if n < 1 || n > MaxNodes {
 		return nil, exit.Errorf(exit.Usage, "a local cluster must have 1 to %d nodes, got %d", MaxNodes, n)
 	}
-	if err := os.MkdirAll(filepath.Join(dir, "logs"), 0o755); err != nil {
+	if err := privateDir(filepath.Join(dir, "logs")); err != nil {
 		return nil, err
 	}
 	c, err := at(dir)
@@ -85,6 +85,14 @@ func Create(dir string, n, basePort int, tlsDir string) (*Cluster, error) {
 		return nil, exit.Errorf(exit.Usage, "the cluster in %s was not created with --tls-dir %s", c.dir, tlsDir)
 	}
 	return c, nil
+}
+
+// privateDir creates a directory that only this user can enter, or closes the one that exists.
+func privateDir(path string) error {
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	return os.Chmod(path, 0o700)
 }
 
 func at(dir string) (*Cluster, error) {

@@ -25,12 +25,15 @@ func (c *Cluster) ownRoot(name string) string {
 	return url
 }
 
-// checkpointEnv returns the variables that say where and how a node stores checkpoints, except those that the user has configured.
-func (c *Cluster) checkpointEnv() (env []string) {
-	const dirKey, linksKey = "execution.checkpointing.dir", "state.hard-links"
+// defaultsEnv returns the variables by which a local node differs from others, except those that the user has configured.
+func (c *Cluster) defaultsEnv() (env []string) {
+	const dirKey, linksKey, ownerKey = "execution.checkpointing.dir", "state.hard-links", "access.owner-only"
 	given := config.Load(config.Sources{File: os.Getenv(config.FileVariable), Environ: os.Environ()})
 	if !c.NoCheckpointDir && !given.IsSet(dirKey) {
 		env = append(env, config.Variable(dirKey)+"="+c.CheckpointDir())
+	}
+	if !given.IsSet(ownerKey) {
+		env = append(env, config.Variable(ownerKey)+"=true")
 	}
 	if c.HardLinks && !given.IsSet(linksKey) {
 		env = append(env, config.Variable(linksKey)+"=true")
@@ -89,7 +92,7 @@ func (c *Cluster) rootArgs() ([]string, error) {
 		if own == "" {
 			continue
 		}
-		if err := os.MkdirAll(strings.TrimPrefix(own, "file://"), 0o755); err != nil {
+		if err := privateDir(strings.TrimPrefix(own, "file://")); err != nil {
 			return nil, err
 		}
 		roots = append([]string{own}, roots...)

@@ -61,7 +61,7 @@ func TestSavepointDir_OfAPathThatIsNoURL(t *testing.T) {
 func TestHardLinks_AreOnlyADefault(t *testing.T) {
 	const variable = "HOLDFAST_STATE_HARD_LINKS"
 	c := cluster(t, 1, "serve")
-	links := func() bool { return slices.Contains(c.checkpointEnv(), variable+"=true") }
+	links := func() bool { return slices.Contains(c.defaultsEnv(), variable+"=true") }
 	if links() {
 		t.Error("the nodes of a cluster get hard links unasked")
 	}

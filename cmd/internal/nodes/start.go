@@ -72,7 +72,7 @@ func (c *Cluster) launch(binary string, n *Node) error {
 		return err
 	}
 	args = slices.Concat(args, n.webArgs(), c.tlsArgs(n.Name), roots, c.connectorArgs(binary), c.Flags)
-	return c.spawn(n, procs.Spec{Path: binary, Args: args, Env: c.checkpointEnv()})
+	return c.spawn(n, procs.Spec{Path: binary, Args: args, Env: c.defaultsEnv()})
 }
 
 // spawn starts the process of a node, with its output in the node's log.

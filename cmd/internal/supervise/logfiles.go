@@ -97,7 +97,7 @@ func (l LogNames) number(name string) (int, bool) {
 }
 
 func createNew(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o644)
+	return os.OpenFile(path, os.O_CREATE|os.O_EXCL|os.O_WRONLY|os.O_APPEND, 0o600) // a program prints its records
 }
 
 // `clean` turns any text into a safe part of a file name.

@@ -147,7 +147,7 @@ func (a *App) startLocal(ctx context.Context, binary string, p PrivateNode) (*no
 	c.HardLinks = true
 	c.Flags = append(c.Flags, p.Flags...)
 	if p.Metrics != "" {
-		c.Flags = append(c.Flags, "--metrics-listen", p.Metrics)
+		c.Flags = append(c.Flags, "--metrics-listen", p.Metrics, "--insecure-listen") // the other ports stay on loopback
 	}
 	if _, err = c.Start(binary); err == nil {
 		err = c.WaitServing(ctx, startLimit)
