@@ -71,7 +71,7 @@ type RuntimeContext interface {
 	Parallelism() int
 	// Attempt increases with each restart of the subtask. It is 0 when Execute calls Open to learn the function's states.
 	Attempt() uint64
-	// Logger returns a logger whose lines also appear in the console and in `holdfast logs`.
+	// Logger returns the program's logger. With pipeline.forward-program-logs, its lines also appear in the console.
 	Logger() *slog.Logger
 	// MetricGroup returns the group for the function's own metrics.
 	MetricGroup() MetricGroup

@@ -44,7 +44,7 @@ func (x *session) reported(r *simplev1.Report) {
 		}
 	}
 	for _, line := range r.GetLogLines() {
-		x.reports.log.Add(line.GetTimeMs(), line.GetLevel(), line.GetText())
+		x.reports.log.AddOfProgram(line.GetTimeMs(), line.GetLevel(), line.GetText())
 	}
 }
 

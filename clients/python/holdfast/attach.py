@@ -138,7 +138,7 @@ class Attached:
             raise JobProgramError("the program has no function for any operator of the job: add one with operator()")
         request = job.AttachRequest(job=name, operators=[operator.request() for operator in self._operators.values()])
         env = self._env
-        program = Program({}, lambda *_: None, env.copy_bytes, env.flush_delay, log, env.forwards_logs)
+        program = Program({}, lambda *_: None, env.copy_bytes, env.flush_delay, log, env.forwards_logs, env.forwards_program_logs)
         execution = _Serving(find(env._addresses), program, env._slots, env._parallelism, env._stopped)
         execution.program_of, execution._release = self._program, release()
         try:

@@ -241,7 +241,7 @@ class StreamExecutionEnvironment(Settings):
             policies.apply(task, name)
 
         read = {uid: node.source for uid, node in nodes.items() if node.source}
-        program = Program(read, build, self.copy_bytes, self.flush_delay, log, self.forwards_logs)
+        program = Program(read, build, self.copy_bytes, self.flush_delay, log, self.forwards_logs, self.forwards_program_logs)
         request = job.SubmitRequest(
             spec=spec, submission_id=os.environ.get("HOLDFAST_SUBMISSION_ID"), restore=self.restore(), takes_partitioner=True,
             own_parallelism=[node.uid for node in nodes.values() if node.parallelism],

@@ -107,6 +107,7 @@ class Settings:
         self._defaults: str = get("pipeline.defaults", "")
         self.reuses_objects: bool = get("pipeline.object-reuse", False)
         self.forwards_logs: bool = get("pipeline.forward-logs", True)
+        self.forwards_program_logs: bool = get("pipeline.forward-program-logs", False)
         self.copy_bytes: int = get("state.working-copy.size", 128 << 20)
         self.flush_delay: float = get("state.flush.max-delay", 1000) / 1000
 

@@ -3,7 +3,7 @@
 import logging
 from concurrent.futures import ThreadPoolExecutor
 
-from holdfast.engine.probe.loglines import LogLines
+from holdfast.engine.probe.loglines import LogLines, PrintableFormatter
 
 
 def test_a_heartbeat_does_not_wait_for_another_slot():
@@ -13,3 +13,9 @@ def test_a_heartbeat_does_not_wait_for_another_slot():
         assert other.submit(lines.take).result(60) == []
     assert [line.text for line in lines.take()] == ["job: started"]
     assert lines.take() == []
+
+
+def test_a_record_in_an_error_cannot_control_the_terminal():
+    error = ValueError("Köln\x1b[2J\x9b")
+    record = logging.LogRecord("job", logging.ERROR, "", 0, "failed: %s", ("\a",), (ValueError, error, None))
+    assert PrintableFormatter().format(record) == "failed: \\x07\nValueError: Köln\\x1b[2J\\x9b"

@@ -56,7 +56,7 @@ export interface Context<K = undefined> {
   readonly subtask: { jobName: string; subtaskIndex: number; parallelism: number; restored: boolean }
   /** Creates the function's own counters, gauges and histograms. The group and its metrics may be kept until `close`. */
   readonly metrics: MetricGroup
-  /** Writes to the program's log. The lines also appear in the console and in `holdfast logs --cluster`. */
+  /** Writes to the program's log. With `pipeline.forward-program-logs`, the lines also appear in the console. */
   readonly log: Logger
   setTimer(timer: Timer): void
   deleteTimer(timer: Timer): void

@@ -124,7 +124,8 @@ func (r *rig) run(name string, build func(*holdfast.StreamExecutionEnvironment))
 func (r *rig) runPython(job, file string) *harness.Operator {
 	root := harness.ModuleRoot(r.t)
 	args := []string{filepath.Join(root, "integration/e2e/console/testdata", file), r.brokers["bootstrap.servers"]}
-	program := harness.StartProgram(r.t, filepath.Join(root, "build/venv-python/bin/python"), args, r.Addresses(), "PYTHONPATH="+filepath.Join(root, "clients/python"))
+	program := harness.StartProgram(r.t, filepath.Join(root, "build/venv-python/bin/python"), args, r.Addresses(), "PYTHONPATH="+filepath.Join(root, "clients/python"),
+		"HOLDFAST_PIPELINE_FORWARD_PROGRAM_LOGS=true")
 	r.WaitStatus(job, holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	return program
 }

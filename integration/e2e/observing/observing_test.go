@@ -134,7 +134,7 @@ func TestObserving_RunningJob(t *testing.T) {
 	}
 	c := harness.Processes(t, harness.Options{SessionTimeout: 10 * time.Second, Flags: []string{"--rest-listen", "127.0.0.1:0", "--metrics-listen", "127.0.0.1:0"}})
 	eachLanguage(t, c, func(r rig) {
-		process := nameOf(r.t, r.start("", "HOLDFAST_PARALLELISM=2"))
+		process := nameOf(r.t, r.start("", "HOLDFAST_PARALLELISM=2", "HOLDFAST_PIPELINE_FORWARD_PROGRAM_LOGS=true"))
 		r.want("describe JOB", `slowest:? +risk: subtask`, process+` +v7 +holdfast-`+r.language, `RUNNING .*`+process, "some metrics are not reported")
 		metrics := r.want("metrics JOB", `enrich +orders +counter +[1-9]`, `enrich +cache\.eu\.<size>\\x1b +gauge +3 +1.5 to 1.5 in 2 subtasks`,
 			`enrich +amount +histogram +6 +min 5, p50 8.75, .* max 500`, "some metrics are not reported")
@@ -152,6 +152,17 @@ func TestObserving_RunningJob(t *testing.T) {
 		r.want("peek JOB risk -n 101", "limit must be at most 100")
 		r.await("a peek by REST", func() string { return r.get("/operators/risk/peek?limit=1") }, `"value": ?"order \d+ enriched checked"`)
 		r.want("logs JOB --cluster", `WARN +`+process+` .*the cache is cold\\x1b`, `WARN .*skipped`)
+	})
+}
+
+// A program's handlers may redact its lines, so by default the nodes get only those of Holdfast.
+func TestObserving_LinesOfTheProgramStayInIt(t *testing.T) {
+	eachLanguage(t, harness.Processes(t, harness.Options{Size: 1, SessionTimeout: 10 * time.Second}), func(r rig) {
+		r.start("")
+		r.want("metrics JOB", `enrich +orders +counter +[1-9]`) // these come with the program's lines, or later
+		if lines := r.want("logs JOB --cluster", `WARN .*skipped`); strings.Contains(lines, "the cache is cold") {
+			r.t.Errorf("the nodes have a line of the program:\n%s", lines)
+		}
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"reflect"
 
+	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -81,7 +82,7 @@ func (op *Operator) JobName() string { return op.jobName }
 func (op *Operator) OperatorUID() string { return op.UID }
 
 // Logger returns a logger that names the operator.
-func (op *Operator) Logger() *slog.Logger { return op.Log }
+func (op *Operator) Logger() *slog.Logger { return probe.ForProgram(op.Log) }
 
 // SubtaskIndex returns the index of the subtask, or 0 while the job is planned.
 func (op *Operator) SubtaskIndex() int {

@@ -91,7 +91,7 @@ func (e *Environment) Complete() {
 
 func (e *Environment) forwardLogs() {
 	if e.defaults.job.ForwardLogs {
-		e.LogLines = new(probe.Log)
+		e.LogLines = &probe.Log{OfProgram: e.defaults.job.ForwardProgramLogs}
 		e.Log = e.LogLines.Tee(e.Log)
 	}
 }

@@ -16,6 +16,9 @@ const maxLines = 100
 
 // Log holds the log lines that a process has yet to send. It is safe for concurrent use. A nil Log keeps nothing.
 type Log struct {
+	// OfProgram is set if the lines of the user's code are kept too. Set it before the first use.
+	OfProgram bool
+
 	mu    sync.Mutex
 	lines []*holdfastv1.LogLine
 }
@@ -29,6 +32,13 @@ func (l *Log) Add(timeMs int64, level, text string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.lines = append(l.lines[max(len(l.lines)+1-maxLines, 0):], line)
+}
+
+// AddOfProgram is like Add, for a line of the user's code.
+func (l *Log) AddOfProgram(timeMs int64, level, text string) {
+	if l != nil && l.OfProgram {
+		l.Add(timeMs, level, text)
+	}
 }
 
 // Take removes and returns the lines so far.
@@ -45,6 +55,15 @@ func (l *Log) Take() (lines []*holdfastv1.LogLine) {
 // Tee returns a logger that writes to the logger `to`. The new logger also stores a copy of each line at level INFO or above that
 // `to` accepts.
 func (l *Log) Tee(to *slog.Logger) *slog.Logger { return slog.New(tee{Handler: to.Handler(), log: l}) }
+
+// ForProgram returns the logger for the user's code. Its lines may have secrets that only the program's own handler removes, so it keeps no
+// copy unless the user has asked for that.
+func ForProgram(log *slog.Logger) *slog.Logger {
+	if t, ok := log.Handler().(tee); ok && !t.log.OfProgram {
+		return slog.New(t.Handler)
+	}
+	return log
+}
 
 type tee struct {
 	slog.Handler

@@ -26,7 +26,7 @@ from holdfast.connectors.delivery import Delivery
 from holdfast.connectors.onnodes import Sources
 from holdfast.connectors.sourceplan import SourcePlan
 from holdfast.engine.probe.functiontimes import SAMPLE_EVERY, sample
-from holdfast.engine.probe.loglines import LogLines
+from holdfast.engine.probe.loglines import LogLines, PrintableFormatter
 from holdfast.engine.probe.pulse import Pulse
 from holdfast.engine.probe.readiness import Probe, Readiness
 from holdfast.engine.rowcodec.edition import RELEASE_030
@@ -137,7 +137,7 @@ class Execution:
         self._signals.install()
         _garbage.job_begins()
         if self._program.forwards_logs:
-            self._log_lines.install()
+            self._log_lines.install(self._program.forwards_program_logs)
         pulse = Pulse()
         try:
             probe = Probe(self._readiness)
@@ -404,6 +404,6 @@ def log_to_stderr() -> None:
     """Sends the logs to standard error unless the program has configured logging."""
     if not log.hasHandlers():
         handler = logging.StreamHandler()
-        handler.setFormatter(logging.Formatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
+        handler.setFormatter(PrintableFormatter("%(asctime)s %(levelname)s %(name)s: %(message)s"))
         log.addHandler(handler)
         log.setLevel(logging.INFO)

@@ -13,6 +13,13 @@ from .samples import cut, drained
 MAX_LINES, LINE_BYTES = 100, 4 << 10
 
 
+class PrintableFormatter(logging.Formatter):
+    """Escapes whatever could control a terminal, because errors quote records."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        return "".join(c if c.isprintable() or c in "\n\t" else ascii(c)[1:-1] for c in super().format(record))
+
+
 class LogLines(logging.Handler):
     """Keeps the newest lines until a heartbeat of any slot carries them to a node."""
 
@@ -21,10 +28,13 @@ class LogLines(logging.Handler):
         self.setFormatter(logging.Formatter("%(name)s: %(message)s"))
         self._lines: deque[probe.LogLine] = deque(maxlen=MAX_LINES)
         self._taking = threading.Lock()  # separate from the handler's lock, which is held while user code runs
-        # Add no handler to a root logger that has none: that would silence Python's default output and a later basicConfig.
-        self._logger = logging.root if logging.root.handlers else logging.getLogger("holdfast")
+        self._logger = logging.getLogger("holdfast")
 
-    def install(self) -> None:
+    def install(self, of_program: bool) -> None:
+        """The program's own lines may have secrets that only its handlers remove, so they are kept only with `of_program`."""
+        # Add no handler to a root logger that has none: that would silence Python's default output and a later basicConfig.
+        if of_program and logging.root.handlers:
+            self._logger = logging.root
         self._logger.addHandler(self)
 
     def remove(self) -> None:

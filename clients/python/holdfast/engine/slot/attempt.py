@@ -75,6 +75,7 @@ class Program:
     flush_delay: float  # s
     log: logging.Logger
     forwards_logs: bool = False
+    forwards_program_logs: bool = False
 
 
 class Home(Protocol):

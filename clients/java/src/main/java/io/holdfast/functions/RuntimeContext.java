@@ -38,7 +38,7 @@ public interface RuntimeContext {
         throw new UnsupportedOperationException("this RuntimeContext does not belong to a running job");
     }
 
-    /** Returns a logger whose lines from INFO up also appear in the console and in {@code holdfast logs --cluster}. */
+    /** Returns a logger. With {@code pipeline.forward-program-logs}, its lines from INFO up also appear in the console. */
     default Logger getLogger(Class<?> owner) {
         return LoggerFactory.getLogger(owner);
     }
