@@ -9,6 +9,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/garbage"
+	"github.com/holdfast-io/holdfast/internal/printable"
 	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -24,7 +25,9 @@ type JobError struct {
 }
 
 // Error implements error.
-func (e *JobError) Error() string { return (*job.EndedError)(e).Error() }
+func (e *JobError) Error() string {
+	return printable.Escape((*job.EndedError)(e).Error(), printable.Layout)
+}
 
 // StatusError reports that a node refused the job or this client, and that retrying will not help.
 type StatusError struct {

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/printable"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -149,7 +150,7 @@ func endOf(err error) *simplev1.End {
 	if err == nil {
 		return &simplev1.End{JobStatus: "FINISHED"}
 	}
-	end := &simplev1.End{ExitStatus: uint32(job.ExitCode(err)), Message: text(err.Error())}
+	end := &simplev1.End{ExitStatus: uint32(job.ExitCode(err)), Message: text(printable.Escape(err.Error(), printable.Layout))} // programs print it
 	reason, _ := slot.ReasonOf(err)
 	if ended, ok := errors.AsType[*job.EndedError](err); ok {
 		reason, end.JobStatus = ended.Reason.GetReason(), strings.TrimPrefix(ended.Status.String(), "JOB_STATUS_")

@@ -10,6 +10,7 @@ from typing import Any
 
 import grpc
 
+from ._printable import printable
 from ._proto import error_pb2 as errors
 from ._proto import status_pb2
 from ._proto.operator_pb2 import FAILURE_CLASS_EXTERNAL
@@ -113,7 +114,7 @@ class JobError(ExecutionError):
     """The job ended without finishing. `status` is CANCELED or FAILED."""
 
     def __init__(self, status: str, reason: str, message: str) -> None:
-        super().__init__(f"the job ended: {status}" + (f": {reason}: {message}" if message else ""))
+        super().__init__(f"the job ended: {status}" + (f": {reason}: {printable(message)}" if message else ""))
         self.status, self.reason, self.message = status, reason, message
 
 

@@ -57,7 +57,10 @@ export interface RunOptions {
   env?: Environment
 }
 
-const to = (level: string) => (text: string) => console.error(`${new Date().toISOString()} ${level} ${text}`)
+// Errors quote records, which must not control a terminal.
+const printable = (text: unknown) =>
+  String(text).replace(/[^\P{Cc}\n\t]/gu, (c) => `\\x${c.charCodeAt(0).toString(16).padStart(2, "0")}`)
+const to = (level: string) => (text: string) => console.error(`${new Date().toISOString()} ${level} ${printable(text)}`)
 const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
 function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {

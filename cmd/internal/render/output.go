@@ -2,13 +2,12 @@ package render
 
 import (
 	"crypto/rand"
-	"fmt"
 	"io"
-	"strconv"
 	"strings"
 	"sync"
-	"unicode/utf16"
 	"unicode/utf8"
+
+	"github.com/holdfast-io/holdfast/internal/printable"
 )
 
 // own precedes each control character that this program means to send to the terminal. No record can contain it, because it is random.
@@ -20,35 +19,14 @@ func Control(code string) string { return own + "\x1b[" + code }
 // Printable returns text as a single line that cannot control a terminal.
 func Printable(text string) string { return escape(text, "") }
 
-// escape replaces each character that a terminal would not simply show, except those in `keep` and those of Control. JSON keeps its
-// meaning, because its encoders have already escaped the characters below U+0020.
+// escape is like printable.Escape, but keeps the control characters that follow `own`.
 func escape(text, keep string) string {
-	var b strings.Builder
-	done := 0
-	for at := 0; at < len(text); {
-		r, size := utf8.DecodeRuneInString(text[at:])
-		invalid := r == utf8.RuneError && size == 1
-		switch {
-		case r == 0 && strings.HasPrefix(text[at:], own):
-			size = len(own) + 1
-		case !invalid && (strconv.IsGraphic(r) || strings.ContainsRune(keep, r)):
-		default:
-			b.WriteString(text[done:at])
-			done = at + size
-			if invalid || r < ' ' {
-				b.WriteString(strings.Trim(strconv.Quote(text[at:done]), `"`))
-				break
-			}
-			for _, unit := range utf16.AppendRune(nil, r) {
-				fmt.Fprintf(&b, `\u%04x`, unit)
-			}
-		}
-		at += size
+	parts := strings.Split(text, own)
+	for i, part := range parts {
+		kept := min(i, 1, len(part))
+		parts[i] = part[:kept] + printable.Escape(part[kept:], keep)
 	}
-	if done == 0 {
-		return text
-	}
-	return b.String() + text[done:]
+	return strings.Join(parts, own)
 }
 
 // Output is the standard output or error of a command. It escapes everything that could control a terminal, also if it writes to a pipe,
@@ -64,10 +42,10 @@ type Output struct {
 }
 
 // NewOutput returns an Output that writes to w.
-func NewOutput(w io.Writer) *Output { return &Output{w: w, keep: "\n\t"} }
+func NewOutput(w io.Writer) *Output { return &Output{w: w, keep: printable.Layout} }
 
 // ForLog returns a writer for the log of a user's program, which may redraw its current line.
-func ForLog(w io.Writer) io.Writer { return &Output{w: underlying(w), keep: "\n\t\r"} }
+func ForLog(w io.Writer) io.Writer { return &Output{w: underlying(w), keep: printable.Layout + "\r"} }
 
 // ForData returns a writer for records, or for what a user's program prints. A file or a pipe gets the bytes as they are.
 func ForData(w io.Writer) io.Writer {

@@ -6,6 +6,7 @@ import logging
 import threading
 from collections import deque
 
+from holdfast._printable import printable
 from holdfast._proto import probe_pb2 as probe
 
 from .samples import cut, drained
@@ -17,7 +18,7 @@ class PrintableFormatter(logging.Formatter):
     """Escapes whatever could control a terminal, because errors quote records."""
 
     def format(self, record: logging.LogRecord) -> str:
-        return "".join(c if c.isprintable() or c in "\n\t" else ascii(c)[1:-1] for c in super().format(record))
+        return printable(super().format(record))
 
 
 class LogLines(logging.Handler):
