@@ -60,9 +60,9 @@ func splitNames(splits []source.Split) string {
 	return strings.Join(out, " ")
 }
 
-// Partitions that were added begin at their first offset, whatever the source is told to
-// begin at: they are new, and so is all that they have.
-func TestSource_AddedPartitionsBeginAtTheirFirstOffset(t *testing.T) {
+// Partitions that were added begin at 0, whatever the source is told to begin at: they are new,
+// and so is all that they have had.
+func TestSource_AddedPartitionsBeginAtZero(t *testing.T) {
 	t.Parallel()
 	b := newBroker(t, 1)
 	b.produce(0, "a", "b")
@@ -76,8 +76,18 @@ func TestSource_AddedPartitionsBeginAtTheirFirstOffset(t *testing.T) {
 	b.produce(2, "z")
 	b.deleteBefore(1, 1)
 	found, err := s.DiscoverSplits(t.Context(), source.DiscoverOptions{ResolveOffsets: true, Known: first, NewAtFirstOffset: true, Logger: quiet})
-	if got := splitNames(found); err != nil || got != "input-topic/0@? input-topic/1@1 input-topic/2@0" {
+	if got := splitNames(found); err != nil || got != "input-topic/0@? input-topic/1@0 input-topic/2@0" {
 		t.Fatalf("splits %s, %v", got, err)
+	}
+	_, restored := s.Open(t.Context(), source.OpenOptions{Splits: found[1:], Logger: quiet})
+	running := open(t, s, first...).(source.SplitAdder)
+	for when, err := range map[string]error{
+		"at the start": restored, "while reading": running.AddSplits(t.Context(), found[1:]),
+		"without checkpoints": running.AddSplits(t.Context(), []source.Split{{Topic: testTopic, Partition: 1}}),
+	} {
+		if gap, ok := errors.AsType[*source.OffsetOutOfRangeError](err); !ok || gap.Gap != source.GapRetention || gap.Partition != 1 || gap.First != 1 {
+			t.Errorf("%s, the deleted record gives %v, want a gap", when, err)
+		}
 	}
 }
 

@@ -84,10 +84,20 @@ func (r *reader) assigned() []source.Split {
 // AddSplits implements source.SplitAdder.
 func (r *reader) AddSplits(ctx context.Context, splits []source.Split) error {
 	splits = slices.Clone(splits)
+	for i, sp := range splits {
+		if !sp.Resolved && r.knowsTopic(sp.Topic) {
+			startAtZero(&splits[i])
+		}
+	}
 	if err := r.client.prepare(ctx, splits, false, r.client.startAtFirst); err != nil {
 		return err
 	}
 	return r.assign(splits)
+}
+
+// knowsTopic reports whether the job has certainly been reading a topic. A pattern may have matched it only now.
+func (r *reader) knowsTopic(topic string) bool {
+	return slices.Contains(r.client.source.topics, topic) || slices.ContainsFunc(r.assigned(), func(sp source.Split) bool { return sp.Topic == topic })
 }
 
 // HighWatermarks implements source.HighWatermarker.

@@ -153,14 +153,17 @@ func (c *client) reportPassed(records map[string]int64) {
 	}
 }
 
-// startNew starts each split that is not in `known` at its first available offset, so that records written before the split was
-// discovered are read too.
+// startAtZero starts a new partition of a known topic. All its records are unread, so any that were deleted are a gap.
+func startAtZero(sp *source.Split) { sp.StartOffset, sp.LeaderEpoch, sp.Resolved = 0, -1, true }
+
+// startNew starts each split that is not in `known`, so that records written before the split was discovered are read too. The
+// splits of a new topic start at their first available offset.
 func (c *client) startNew(ctx context.Context, splits, known []source.Split) error {
-	have := map[TopicPartition]bool{}
+	have, topics := map[TopicPartition]bool{}, map[string]bool{}
 	for _, sp := range known {
-		have[partitionOf(sp)] = true
+		have[partitionOf(sp)], topics[sp.Topic] = true, true
 	}
-	added := where(splits, func(sp source.Split) bool { return !have[partitionOf(sp)] })
+	added := where(splits, func(sp source.Split) bool { return !topics[sp.Topic] })
 	logs, err := c.logs(ctx, added)
 	if err != nil {
 		return err
@@ -169,8 +172,10 @@ func (c *client) startNew(ctx context.Context, splits, known []source.Split) err
 		return err
 	}
 	for i := range splits {
-		if !have[partitionOf(splits[i])] {
+		if !topics[splits[i].Topic] {
 			splits[i], added = added[0], added[1:]
+		} else if !have[partitionOf(splits[i])] {
+			startAtZero(&splits[i])
 		}
 	}
 	return nil

@@ -42,8 +42,8 @@ class FakeKafka:
     def add_partitions(self, topic, count):
         self._done(self.admin.create_partitions([NewPartitions(topic, count)]))
 
-    def delete_records(self, topic, before):
-        self._done(self.admin.delete_records([TopicPartition(topic, 0, before)]))
+    def delete_records(self, topic, before, partition=0):
+        self._done(self.admin.delete_records([TopicPartition(topic, partition, before)]))
 
     @staticmethod
     def _done(futures):

@@ -264,6 +264,23 @@ def test_partitions_that_are_added_are_read(fake, source):
     read(reader, "b")
 
 
+def test_deleted_records_of_an_added_partition(fake, source):
+    broker = fake()
+    broker.create("t")
+    broker.add_partitions("t", 2)
+    broker.write("t", "a", "b", "c", partition=1)
+    broker.delete_records("t", 2, partition=1)
+    ask = pb.DiscoverSplits(operator_uid="words", resolve_offsets=True, new_at_first_offset=True, known=[pb.Split(topic="t")])
+    _, added = source(broker).discover(ask, threading.Event())
+    assert gap(lambda: source(broker).open(added)) == ("retention", 0, 2)
+    for later in (added, pb.Split(topic="t", partition=1)):
+        running = source(broker).open(split(0), accept_gap=True)
+        assert gap(lambda: running.add(later)) == ("retention", 0, 2)  # noqa: B023
+    read(source(broker).open(added, accept_gap=True), "c")
+    del ask.known[:]
+    assert source(broker).discover(ask, threading.Event())[1].start_offset == 2  # of a new topic
+
+
 def test_topics_of_a_pattern(fake):
     broker = fake()
     for topic, partitions in ("orders-no", 1), ("orders-se", 2), ("old-orders-no", 1):

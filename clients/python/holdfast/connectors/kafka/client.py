@@ -8,7 +8,7 @@ import re
 import threading
 import time
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Container, Iterable, Mapping
 from functools import partial
 from typing import Any, NamedTuple, Protocol, TypeVar
 
@@ -329,6 +329,14 @@ class Client:
             wanted = KafkaOffsetsInitializer.offsets(named)
         self.set_starts(splits, wanted=wanted)
         return splits
+
+    def start_new(self, splits: list[pb.Split], known_topics: Container[str]) -> None:
+        """Sets the start offsets of splits that were discovered later. A new topic starts at its first offsets. A new partition
+        of a known topic starts at 0, so that its deleted records are a gap."""
+        self.set_starts([split for split in splits if split.topic not in known_topics], at_first=True)
+        for split in splits:
+            if split.topic in known_topics:
+                self._start(split, Offset(0, -1))
 
     def set_starts(self, splits: list[pb.Split], at_first: bool = False, wanted: KafkaOffsetsInitializer | None = None) -> None:
         """Sets the start offsets of splits, either to the offsets in `wanted` or to the first offsets of the splits."""

@@ -59,7 +59,7 @@ class Reader:
             opened.callback(client.close)
             self._consumer = connect(Consumer, client.source.config(client.outage), client.outage, client.stopped)
             opened.callback(self._consumer.close)
-            self._assign(splits)
+            self._assign(splits, accept_gap)
             self._opened = opened.pop_all()
 
     def add(self, split: pb.Split) -> None:
@@ -67,13 +67,13 @@ class Reader:
         split = pb.Split.FromString(split.SerializeToString())
         if not split.HasField("start_offset"):
             self._client.look_at([split.topic])
-            self._client.set_starts([split], at_first=True)
-        self._assign([split])
+            self._client.start_new([split], {*self._client.source.topics, *(topic for topic, _ in self.splits)})
+        self._assign([split], accept_gap=False)  # the user has accepted only earlier gaps
 
-    def _assign(self, splits: list[pb.Split]) -> None:
+    def _assign(self, splits: list[pb.Split], accept_gap: bool) -> None:
         splits = [pb.Split.FromString(split.SerializeToString()) for split in splits]
         known = [split for split in splits if split.HasField("start_offset") and not _at_stop(split, split.start_offset)]
-        self._client.compare(known, self._accept_gap)
+        self._client.compare(known, accept_gap)
         if new := [split for split in splits if not split.HasField("start_offset")]:
             self._client.look_at({split.topic for split in new})
             self._client.set_starts(new)

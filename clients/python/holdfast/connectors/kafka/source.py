@@ -179,7 +179,10 @@ class KafkaSource:
             known = {(split.topic, split.partition) for split in ask.known}
             new = [split for split in splits if (split.topic, split.partition) not in known]
             client.without_group = ask.without_group
-            client.set_starts(new if ask.new_at_first_offset else splits, ask.new_at_first_offset)
+            if ask.new_at_first_offset:
+                client.start_new(new, {split.topic for split in ask.known})
+            else:
+                client.set_starts(splits)
         return splits
 
     def created_topics(self) -> list[pb.CreatedTopic]:
