@@ -37,6 +37,12 @@ type DataStore interface {
 	Close() error
 }
 
+// A RangeOpener is a [DataStore] that charges for all the bytes that a request asks for.
+type RangeOpener interface {
+	// OpenRange is like Open, but ends after `length` bytes, which must be positive and within the file.
+	OpenRange(ctx context.Context, f DataFile, offset, length int64) (io.ReadCloser, error)
+}
+
 // DataScheme is a scheme that supports data stores.
 type DataScheme interface {
 	// OpenData is like [Scheme.Open]. `temp` is a local directory for buffers.

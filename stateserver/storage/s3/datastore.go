@@ -68,8 +68,13 @@ func (d dataStore) Stat(ctx context.Context, name string) (storage.DataFile, err
 }
 
 func (d dataStore) Open(ctx context.Context, f storage.DataFile, offset int64) (io.ReadCloser, error) {
+	return d.OpenRange(ctx, f, offset, -1)
+}
+
+// OpenRange implements [storage.RangeOpener].
+func (d dataStore) OpenRange(ctx context.Context, f storage.DataFile, offset, length int64) (io.ReadCloser, error) {
 	var opts minio.GetObjectOptions
-	if err := setRange(&opts, offset, -1); err != nil {
+	if err := setRange(&opts, offset, length); err != nil {
 		return nil, d.b.wrap("read", f.Name, err)
 	}
 	body, info, _, err := d.b.core.GetObject(ctx, d.b.name, d.b.key(f.Name), opts)

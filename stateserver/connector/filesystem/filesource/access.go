@@ -26,7 +26,8 @@ func readAccess(f *file) *connector.Access {
 	return &a
 }
 
-// TestAccess implements [connector.AccessTester]. It reads the first byte of the access's file, or of the first file below its path.
+// TestAccess implements [connector.AccessTester]. It reads the first byte of the access's file, or lists its path up to the first file.
+// That file is not read, since it may be finished and archived.
 func (Connector) TestAccess(ctx context.Context, a connector.Access, env *connector.Env) error {
 	if name := a.Properties["name"]; name != "" {
 		return readFirstByte(ctx, env, a.Properties["directory"], name)
@@ -35,22 +36,15 @@ func (Connector) TestAccess(ctx context.Context, a connector.Access, env *connec
 	if err != nil {
 		return err
 	}
-	pattern := p.pattern
 	p.pattern = nil // the search for a match may take long
-	var first *file
-	_, err = p.find(ctx, func(f *file) error {
-		first = f
-		return errFound
-	})
+	_, err = p.find(ctx, func(*file) error { return errFound })
 	switch {
 	case err == nil:
 		return connector.ErrAbsent
-	case first == nil:
-		return err
-	case pattern != nil && !pattern.MatchString(first.Name):
+	case errors.Is(err, errFound):
 		return nil
 	}
-	return readFirstByte(ctx, env, first.dir, first.Name)
+	return err
 }
 
 func readFirstByte(ctx context.Context, env *connector.Env, dir, name string) error {
@@ -62,7 +56,7 @@ func readFirstByte(ctx context.Context, env *connector.Env, dir, name string) er
 	f, err := store.Stat(ctx, name)
 	if err == nil && f.Size > 0 {
 		var body io.ReadCloser
-		if body, err = store.Open(ctx, f, 0); err == nil {
+		if body, err = openRange(ctx, store, f, 0, 1); err == nil {
 			defer body.Close()
 			_, err = io.ReadFull(body, make([]byte, 1))
 		}

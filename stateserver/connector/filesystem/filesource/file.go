@@ -75,9 +75,9 @@ type content struct {
 	access *connector.Access
 
 	mu sync.Mutex
-	// `body` is the open response, positioned at `offset`, or nil.
-	body   io.ReadCloser
-	offset int64
+	// `body` is nil, or the open response with the bytes from `offset` to before `end`. The reads have been consecutive from `start` on.
+	body               io.ReadCloser
+	start, offset, end int64
 	// err is the store's last error. It is kept because a format may wrongly report such an error as damage.
 	err error
 }
@@ -103,7 +103,7 @@ func (c *content) ReadAt(p []byte, offset int64) (int, error) {
 		return 0, errors.New("the file refers to an offset before its start")
 	}
 	// A request may have timed out while the job was not taking records, so its error only leads to a new request.
-	if n > 0 && (c.body == nil || c.offset != offset || c.fill(p[:n]) != nil) {
+	if n > 0 && (c.body == nil || c.offset != offset || offset+int64(n) > c.end || c.fill(p[:n]) != nil) {
 		if err := c.request(p[:n], offset); err != nil {
 			c.err = err
 			return 0, err
@@ -118,12 +118,31 @@ func (c *content) ReadAt(p []byte, offset int64) (int, error) {
 // `request` fills p by sending a new request.
 func (c *content) request(p []byte, offset int64) error {
 	c.closeBody()
-	body, err := c.store.Open(c.ctx, c.file, offset)
+	if offset != c.offset {
+		c.start = offset
+	}
+	length := c.file.Size - offset
+	if _, charges := c.store.(storage.RangeOpener); charges && (offset > 0 || len(p) < streamingRead) {
+		length = min(max(int64(len(p)), (offset-c.start)/aheadShare), length)
+	}
+	body, err := openRange(c.ctx, c.store, c.file, offset, length)
 	if err != nil {
 		return err
 	}
-	c.body, c.offset = body, offset
+	c.body, c.offset, c.end = body, offset, offset+length
 	return c.fill(p)
+}
+
+// A reader that begins with streamingRead bytes at the start gets the whole file in one request. Any other request asks for one read, or
+// for a share of the consecutive bytes before it, so that a seek wastes little.
+const streamingRead, aheadShare = 64 << 10, 4
+
+// openRange returns a reader that has at least `length` bytes.
+func openRange(ctx context.Context, store storage.DataStore, f storage.DataFile, offset, length int64) (io.ReadCloser, error) {
+	if ranges, ok := store.(storage.RangeOpener); ok {
+		return ranges.OpenRange(ctx, f, offset, length)
+	}
+	return store.Open(ctx, f, offset)
 }
 
 func (c *content) fill(p []byte) error {
