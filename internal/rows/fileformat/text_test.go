@@ -1,7 +1,9 @@
 package fileformat
 
 import (
+	"compress/gzip"
 	"encoding/binary"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -233,6 +235,18 @@ func TestText_OversizedRecordFailsAlone(t *testing.T) {
 	expect(t, []string{pair, "a,b\n1,\"" + large + "\"\r\n1,é\n1", "line 2: the record is larger", oneX, "line 4"}, 9)
 	expect(t, []string{"json", large + large + "\n" + oneX + "\n" + large, "line 1: the record is larger", oneX, "line 3"}, 1)
 	expect(t, []string{pair, "a,b\n1," + large[200:] + "\n1,é", `xx"}`, oneX}, 9)
+}
+
+func TestText_EndlessLineIsNotReadToItsEnd(t *testing.T) {
+	var head, member strings.Builder
+	for text, to := range map[string]*strings.Builder{"a,b\n": &head, strings.Repeat("x", 8<<20): &member} {
+		w := gzip.NewWriter(to)
+		_, err := w.Write([]byte(text))
+		require.NoError(t, errors.Join(err, w.Close()))
+	}
+	endless := strings.Repeat(member.String(), 1000)
+	expect(t, []string{"json", endless, "line 1 has more than 256 MiB"}, 1)
+	expect(t, []string{pair, head.String() + endless, "line 2 has more than 256 MiB"}, 1)
 }
 
 func TestText_RecordAcrossTheEndOfABlock(t *testing.T) {

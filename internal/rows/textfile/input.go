@@ -4,6 +4,7 @@ package textfile
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 
@@ -17,6 +18,8 @@ const (
 	HeadSize = 128 << 10
 	// keptOfOversized is how many bytes of an oversized record are copied into the record's dead letter.
 	keptOfOversized = 64 << 10
+	// longestSkip limits the search for the end of an oversized line, because a small compressed file can have gigabytes in one.
+	longestSkip = 256 << 20
 )
 
 // Input is a sliding window over the decompressed UTF-8 text of a file. It has every method of rows.Reader except Next.
@@ -124,9 +127,11 @@ func (in *Input) Take(n, lines int) []byte {
 	return record
 }
 
-// Line consumes a line and returns it without its line ending. A line above the size limit causes a *rows.FailedRecord.
+// Line consumes a line and returns it without its line ending. A line above the size limit causes a *rows.FailedRecord, and one
+// far above it a *rows.DamagedFile.
 func (in *Input) Line() ([]byte, error) {
 	var oversized []byte
+	start, number := in.offset, in.lines+1
 	for {
 		if in.EOF && len(in.Data) == 0 {
 			return nil, io.EOF
@@ -140,6 +145,9 @@ func (in *Input) Line() ([]byte, error) {
 		}
 		if oversized != nil {
 			in.Take(len(in.Data)-1, 0)
+		}
+		if in.offset-start > longestSkip {
+			return nil, in.Damaged(fmt.Errorf("line %d has more than %d MiB, and a row may have at most %d MiB", number, longestSkip>>20, rows.MaxRecord>>20))
 		}
 		if err := in.More(); errors.Is(err, rows.ErrTooLarge) {
 			oversized = slices.Clone(in.Data[:keptOfOversized])
