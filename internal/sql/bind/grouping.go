@@ -45,14 +45,14 @@ func (s scope) aggregate(name string, call *ast.FuncCall) (*planv1.Expr, error) 
 
 // addAggregate returns the position of an aggregate, and adds the aggregate if it is new.
 func (s *selection) addAggregate(a aggregate) int {
-	i := slices.IndexFunc(s.aggregates, func(other aggregate) bool {
-		return proto.Equal(a.call, other.call) && logical.Equal(a.argument, other.argument) && slices.EqualFunc(a.grouping, other.grouping, logical.Equal)
+	i := s.byArgument.Place(a.argument, len(s.aggregates), func(i int) bool {
+		other := s.aggregates[i]
+		return logical.Equal(a.argument, other.argument) && slices.EqualFunc(a.grouping, other.grouping, logical.Equal) && proto.Equal(a.call, other.call)
 	})
-	if i >= 0 {
-		return i
+	if i == len(s.aggregates) {
+		s.aggregates = append(s.aggregates, a)
 	}
-	s.aggregates = append(s.aggregates, a)
-	return len(s.aggregates) - 1
+	return i
 }
 
 func (s scope) bindAggregate(name string, call *ast.FuncCall) (a aggregate, err error) {
@@ -131,10 +131,13 @@ func (s *selection) grouped() (*logical.Node, error) {
 		}
 	}
 	n := logical.Aggregate{Keys: len(s.groups), Dependent: len(s.groups) - declared}
-	inputs := slices.Clone(s.groups)
+	inputs, known := slices.Clone(s.groups), logical.Directory{}
+	for i, e := range inputs {
+		known.Place(e, i, func(int) bool { return false })
+	}
 	for _, a := range s.aggregates {
 		if a.argument != nil {
-			a.call.Column = new(uint32(logical.Intern(&inputs, a.argument)))
+			a.call.Column = new(uint32(known.Intern(&inputs, a.argument)))
 		}
 		if a.call != nil {
 			n.Calls = append(n.Calls, a.call)

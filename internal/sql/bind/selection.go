@@ -27,6 +27,7 @@ type selection struct {
 	groups     []*planv1.Expr
 	sets       []groupingSet
 	aggregates []aggregate
+	byArgument logical.Directory
 	having     []*planv1.Expr
 	// The columns in windowCalls are positions in windowInputs.
 	windowCalls  []windowCall
@@ -47,7 +48,7 @@ type mention struct {
 }
 
 func (b *binder) newSelection(env environment, stmt *ast.SelectStmt, from *relation) *selection {
-	s := &selection{stmt: stmt, mentions: map[int]mention{}}
+	s := &selection{stmt: stmt, mentions: map[int]mention{}, byArgument: logical.Directory{}}
 	s.scope = scope{binder: b, env: env, from: from, clause: "SELECT", selection: s, windows: true}
 	return s
 }
