@@ -16,6 +16,8 @@ type edge struct {
 	steps    []step
 	planned  []*planv1.Step
 	keyOf    keyFunc
+	// fromTable is set if the sender is a table, whose rows may have unread values.
+	fromTable bool
 	// keepsUnmatched is set if the receiver needs the rows without a key.
 	keepsUnmatched bool
 	// onlyAdds is set if the receiver keeps too little state to take a row back.
@@ -73,7 +75,8 @@ func (n *node) connect(receiver, input int) (err error) {
 	n.edges = append(n.edges, e)
 	planned, panes := splitPanes(to, in.GetSteps())
 	e.planned = planned
-	if n.spec.GetTable() != nil && n.spec.GetPaged() {
+	e.fromTable = n.spec.GetTable() != nil
+	if e.fromTable && n.spec.GetPaged() {
 		e.readParts(in)
 	}
 	n.lendsRows = n.lendsRows && (e.remote != nil || slices.ContainsFunc(planned, copiesRows))
@@ -105,7 +108,12 @@ func (e *edge) put(row value.Row, weight int64) error {
 	used := meter.Used
 	e.expanded = 0
 	e.row = row
-	err := e.putFrom(0, row, weight)
+	var err error
+	if e.fromTable && row.HasUnread() {
+		err = e.putUnread(row, weight)
+	} else {
+		err = e.putFrom(0, row, weight)
+	}
 	e.row = nil
 	e.from.chain.noteTexts((meter.Used - used) / 2)
 	meter.Restore(used)

@@ -91,7 +91,9 @@ func keyText(columns []*planv1.Column, key []uint32, row value.Row) string {
 	var names, values []string
 	for _, i := range key {
 		text := []byte("null")
-		if !row[i].IsNull() {
+		if row[i].IsUnread() {
+			text = []byte("...")
+		} else if !row[i].IsNull() {
 			text = value.AppendText(nil, &value.Session{Zone: value.UTC}, columns[i].GetType(), row[i])
 		}
 		names = append(names, columns[i].GetName())

@@ -36,7 +36,7 @@ func (n *node) leaveOut(row value.Row, cause error, copies int64) error {
 	n.skipped += uint64(copies)
 	err := n.chain.host.Skipped(n.index, cause)
 	for write := n.chain.options.DeadLetter; write != nil && copies > 0 && err == nil; copies-- {
-		if err = write(n.index, row, cause); err == nil {
+		if err = write(n.index, withoutUnread(row), cause); err == nil {
 			err = n.chain.pace(row.Size())
 		}
 	}

@@ -2,7 +2,6 @@ package relational
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 
@@ -17,6 +16,8 @@ type reader struct {
 	source *planv1.Source
 	json   *jsonReader
 	record tuple.Record
+	// `printed` is the session for the values of a database, whose version may be later than the plan's.
+	printed *value.Session
 	// `place` says where a followed database's records have left the input.
 	place tuple.Record
 	// inAtStep is the number of rows that had been read at the last step.
@@ -28,7 +29,7 @@ type reader struct {
 }
 
 func newReader(n *node) (_ *reader, err error) {
-	r := &reader{node: n, source: n.spec.GetSource()}
+	r := &reader{node: n, source: n.spec.GetSource(), printed: n.chain.common.WithAllSpellings()}
 	switch {
 	case r.source.GetConnector() == nil:
 	case r.source.GetEncoding() == planv1.Encoding_ENCODING_TUPLES:
@@ -109,10 +110,7 @@ func (r *reader) readTuple(record []byte) error {
 			return r.insert(to, t.New)
 		}
 	}
-	c, err := r.changeOf(t, newChangeRow(r.chain, r.source.GetRelations()[t.Table]))
-	if err != nil {
-		return r.fail(err, 1, true)
-	}
+	c := r.changeOf(t, newChangeRow(r.chain, r.source.GetRelations()[t.Table]))
 	return r.emitTo(t.Table, c.pack(), 1)
 }
 
@@ -136,12 +134,8 @@ func (r *reader) intakeOf(relation int) intake {
 
 func (r *reader) readChange(to intake, t *tuple.Record) error {
 	r.row = append(r.row[:0], make(value.Row, len(to.parts[to.index].GetColumns()))...)
-	c, err := r.changeOf(t, r.row)
-	if err != nil {
-		return r.fail(err, 1, true)
-	}
 	r.out++
-	return blame(to.spec.GetBuild(), to.take(c))
+	return blame(to.spec.GetBuild(), to.take(r.changeOf(t, r.row)))
 }
 
 // tableForInserts returns the only reader of a relation if that is a table which can take an insert at once. Otherwise it returns nil.
@@ -162,9 +156,7 @@ func (r *reader) tableForInserts(relation int) (to *table) {
 
 func (r *reader) insert(to *table, fields []tuple.Field) error {
 	row := r.chain.values.take(len(fields))
-	if err := r.parse(to.relation, fields, row); err != nil {
-		return r.fail(err, 1, true)
-	}
+	r.parse(to.relation, fields, row)
 	r.out++
 	return blame(to.spec.GetBuild(), to.insert(row))
 }
@@ -184,15 +176,13 @@ func (r *reader) readStatus(t *tuple.Record) {
 }
 
 // changeOf parses a change into a row of nulls.
-func (r *reader) changeOf(t *tuple.Record, row value.Row) (change, error) {
+func (r *reader) changeOf(t *tuple.Record, row value.Row) change {
 	relation := r.source.GetRelations()[t.Table]
 	c := change{op: t.Op, row: row}
 	if t.Op == tuple.DeleteWithin {
 		c.unchanged = []byte(t.Text)
 	}
-	if err := r.parse(relation, t.Old, c.row); err != nil {
-		return c, err
-	}
+	r.parse(relation, t.Old, c.row)
 	// A bag without any used column has an empty old row.
 	if t.Op == tuple.Upsert && (len(t.Old) > 0 || len(relation.GetKey()) == 0) {
 		c.oldField = string(tableField(r.chain, relation, c.row))
@@ -202,10 +192,11 @@ func (r *reader) changeOf(t *tuple.Record, row value.Row) (change, error) {
 			c.keep(i)
 		}
 	}
-	return c, r.parse(relation, t.New, c.row)
+	r.parse(relation, t.New, c.row)
+	return c
 }
 
-func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into value.Row) (err error) {
+func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into value.Row) {
 	for i, f := range fields {
 		column := relation.GetColumns()[i]
 		switch f.Presence {
@@ -214,15 +205,16 @@ func (r *reader) parse(relation *planv1.Relation, fields []tuple.Field, into val
 		case tuple.Present:
 			if column.GetType().GetKind() == planv1.Kind_KIND_UUID && len(f.Text) == tuple.UUIDBytes {
 				into[i] = value.Text(r.chain.text(f.Text))
-			} else if v, ok := value.ParseUsual(r.chain.session, column.GetType(), f.Text); ok {
+			} else if v, ok := value.ParseUsual(r.printed, column.GetType(), f.Text); ok {
 				into[i] = v
-			} else if into[i], err = value.Parse(r.chain.session, column.GetType(), r.chain.text(f.Text)); err != nil {
-				return fmt.Errorf("column %s of %s: %w", column.GetName(), relation.GetName(), err)
+			} else if v, err := parseColumn(r.printed, column.GetType(), r.chain.text(f.Text)); err == nil {
+				into[i] = v
+			} else {
+				into[i] = value.Unread(r.chain.text(f.Text))
 			}
 		case tuple.Unchanged:
 		}
 	}
-	return nil
 }
 
 func (r *reader) step(checkpoint uint64) error {

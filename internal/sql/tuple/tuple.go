@@ -4,6 +4,7 @@
 package tuple
 
 import (
+	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -64,6 +65,15 @@ const WeightField = "_holdfast_weight"
 
 // UUIDBytes is the length of a binary uuid, which a source may send in place of the text. The records of sources are never stored.
 const UUIDBytes = 16
+
+// StandIn returns what a source sends in place of a text that is too long for a record: a zero byte, which no value has, and a hash.
+func StandIn(text []byte) []byte {
+	hash := sha256.Sum256(text)
+	return append([]byte{0}, hash[:]...)
+}
+
+// IsStandIn reports whether the text of a field is a result of [StandIn].
+func IsStandIn(text string) bool { return len(text) == 1+sha256.Size && text[0] == 0 }
 
 // Presence says whether a field has a value.
 type Presence byte

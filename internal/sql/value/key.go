@@ -46,6 +46,8 @@ func AppendKey(dst []byte, t *planv1.Type, v Value) []byte {
 			return appendRecordKey(dst, t, v)
 		}
 		return appendTextKey(dst, v.s)
+	case formUnread:
+		return appendTextKey(dst, v.s)
 	}
 	return appendNumericKey(dst, v)
 }

@@ -32,7 +32,7 @@ func AppendRow(dst []byte, r Row) []byte {
 			dst = binary.AppendVarint(dst, v.n)
 		case formFloat:
 			dst = binary.LittleEndian.AppendUint64(dst, uint64(v.n))
-		case formText:
+		case formText, formUnread:
 			dst = appendCounted(dst, v.s)
 		case formSmall:
 			dst = binary.AppendVarint(binary.AppendVarint(dst, v.n), int64(v.aux))
@@ -75,6 +75,8 @@ func decodeUpTo(dst Row, encoded string, length int) (_ Row, rest string, _ erro
 			v.s = d.take(d.varint())
 		case v.form == formLarge || v.form == formInterval:
 			v.n, v.aux, v.s = d.varint(), int32(d.varint()), d.take(d.varint())
+		case v.form == formUnread:
+			v.s = d.take(d.varint())
 		case v.form != formNull:
 			d.damaged = true
 		}

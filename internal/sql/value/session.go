@@ -26,6 +26,8 @@ type Session struct {
 	RoundsFloats, EscapesBytes bool
 	// shadowed has the abbreviations to which the session's zone or timezone_abbreviations gives another offset.
 	shadowed map[string]bool
+	// hasServer is set if Version is that of a database.
+	hasServer bool
 	// dateOrder is MDY, DMY or YMD.
 	dateOrder string
 }
@@ -43,6 +45,7 @@ func NewSession(settings *planv1.Session) (*Session, error) {
 		Zone:          zone,
 		Collation:     cmp.Or(settings.GetCollation(), &planv1.Collation{Name: "C.UTF-8", Provider: "c", Collate: "C.UTF-8", Ctype: "C.UTF-8"}),
 		Version:       cmp.Or(int(settings.GetServerVersion()/10000), defaultVersion),
+		hasServer:     settings.GetServerVersion() != 0,
 		ISODates:      true,
 		IntervalStyle: cmp.Or(strings.ToLower(settings.GetIntervalStyle()), "postgres"),
 		dateOrder:     "MDY",
@@ -72,6 +75,14 @@ func NewSession(settings *planv1.Session) (*Session, error) {
 
 // InfiniteIntervals reports whether the session's version of PostgreSQL has infinite intervals.
 func (s *Session) InfiniteIntervals() bool { return s.Version >= 17 }
+
+// WithAllSpellings returns a copy of the session that also reads what only later versions of PostgreSQL have: infinite intervals, and numbers
+// such as 1_000.
+func (s *Session) WithAllSpellings() *Session {
+	other := *s
+	other.Version = max(s.Version, 17)
+	return &other
+}
 
 // In returns a copy of the session with another zone.
 func (s *Session) In(zone *time.Location) *Session {

@@ -32,6 +32,7 @@ const (
 	formLarge         // any other finite numeric: n is the sign, s the big-endian magnitude, and aux the scale
 	formSpecial       // the numeric -Infinity, Infinity or NaN, for n = -1, 1 or 2
 	formInterval      // n microseconds and aux days; s has the months as a varint
+	formUnread        // s is the text of a table's value that the nodes could not read
 )
 
 // Value is immutable. Two values are == if they are identical, so 1.0 differs from 1.00. The zero Value is NULL.
@@ -70,6 +71,23 @@ func Float(f float64) Value {
 	return Value{n: int64(math.Float64bits(f)), form: formFloat}
 }
 
+// Unread returns the stand-in for a value of a table that could not be read from its text. It has a key, and can be stored in a row, but
+// no expression may get it (rule Q175).
+func Unread(text string) Value { return Value{s: text, form: formUnread} }
+
+// IsUnread reports whether v is a result of the function Unread, whose argument is then v.Text().
+func (v Value) IsUnread() bool { return v.form == formUnread }
+
+// HasUnread reports whether any value of a row is a result of the function Unread.
+func (r Row) HasUnread() bool {
+	for i := range r {
+		if r[i].form == formUnread {
+			return true
+		}
+	}
+	return false
+}
+
 // IsNull reports whether v is NULL.
 func (v Value) IsNull() bool { return v.form == formNull }
 
@@ -98,6 +116,8 @@ func (v Value) Clone() Value {
 type Error struct {
 	// Code is a SQLSTATE.
 	Code, Message string
+	// isCertain is set for a spelling that PostgreSQL rejects too, although not necessarily with this code.
+	isCertain bool
 }
 
 func (e *Error) Error() string { return e.Message }

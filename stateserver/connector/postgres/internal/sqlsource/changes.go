@@ -51,8 +51,7 @@ func (r *consumer) encode(dst []byte, t *table, l *capture.Layout, op sqltuple.O
 	rec := capture.Record{Start: len(dst), Text: r.record.Append(dst)}
 	rec.End = len(rec.Text)
 	if rec.End-rec.Start > rows.MaxRecord {
-		rec.Err = capture.NeedsUser("the columns that the job uses have more than %d MiB in a row of %s; shorten or delete that row and resume the job, "+
-			"or leave the column out and submit the query with --rebuild", rows.MaxRecord>>20, t.Name)
+		rec.Err = t.plan.tooWide()
 	}
 	for i, v := range r.record.New {
 		if longest := t.plan.longest[i]; longest > 0 && len(v.Text) > longest && utf8.RuneCount(v.Text) > longest {
@@ -60,6 +59,11 @@ func (r *consumer) encode(dst []byte, t *table, l *capture.Layout, op sqltuple.O
 		}
 	}
 	return rec
+}
+
+// tooWide returns the error for a row that does not fit into a record.
+func (p *planned) tooWide() error {
+	return capture.NeedsUser("the columns that are read have more than %d MiB in a row of %s; shorten or delete that row", rows.MaxRecord>>20, p.plainName())
 }
 
 func appendFields(dst []sqltuple.Field, l *capture.Layout, row capture.Tuple) []sqltuple.Field {
@@ -70,7 +74,11 @@ func appendFields(dst []sqltuple.Field, l *capture.Layout, row capture.Tuple) []
 		case pglogrepl.TupleDataTypeToast:
 			dst = append(dst, sqltuple.Field{Presence: sqltuple.Unchanged})
 		default:
-			dst = append(dst, sqltuple.Field{Presence: sqltuple.Present, Text: v.Data})
+			text := v.Data
+			if len(text) > rows.MaxRecord {
+				text = sqltuple.StandIn(text)
+			}
+			dst = append(dst, sqltuple.Field{Presence: sqltuple.Present, Text: text})
 		}
 	}
 	return dst

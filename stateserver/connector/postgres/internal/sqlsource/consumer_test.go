@@ -53,7 +53,8 @@ var healedCases = map[string]struct {
 	"Replaced":        {plainTable, "ALTER TABLE t RENAME TO old; CREATE TABLE t (LIKE old INCLUDING ALL); INSERT INTO t VALUES (7, 7)", 1},
 	"Unpublished":     {plainTable, "ALTER PUBLICATION OWN DROP TABLE t; DELETE FROM t WHERE id = 1; ALTER PUBLICATION OWN ADD TABLE t", 1},
 	"NoPublication":   {plainTable, "DROP PUBLICATION OWN; DELETE FROM t WHERE id = 1", 1},
-	"HugeForAWhile":   {plainTable, "UPDATE t SET s = repeat('x', 17000000) WHERE id = 1; UPDATE t SET s = 'x'", 1},
+	"HugeForAWhile":   {plainTable, "UPDATE t SET s = repeat('x', 17000000) WHERE id = 1; UPDATE t SET s = 'x'", 0},
+	"WideForAWhile":   {wideTable, widening + "; UPDATE t SET s = 'x'", 1},
 	"NewPartition":    {partedTable, "CREATE TABLE three PARTITION OF t DEFAULT; INSERT INTO t VALUES (3, 3)", 0},
 	"NewAndEmptied":   {partedTable, "CREATE TABLE three PARTITION OF t DEFAULT; INSERT INTO t VALUES (3, 3); TRUNCATE three", 1},
 	"Attached":        {partedTable, "ALTER TABLE t ATTACH PARTITION two DEFAULT; UPDATE t SET n = 0", 1},
@@ -279,9 +280,15 @@ func sqlUsersPublication(t *testing.T, db *postgrestest.Server) {
 	}
 }
 
+// After `widening`, each value of wideTable fits into a record, but its row does not.
+const (
+	wideTable = "CREATE TABLE t (id int PRIMARY KEY, s text, u text, unused int); INSERT INTO t VALUES (1, 'a', 'b')"
+	widening  = "UPDATE t SET s = repeat('x', 9000000), u = repeat('y', 9000000)"
+)
+
 func sqlHugeRow(t *testing.T, db *postgrestest.Server) {
-	j := newSQLJob(t, db, plainTable, "t")
-	sqlNeedsRebuild(j, "UPDATE t SET s = repeat('x', 17000000) WHERE id = 1", "--rebuild")
+	j := newSQLJob(t, db, wideTable, "t")
+	sqlNeedsRebuild(j, widening, "shorten or delete that row")
 	j.save()
 	j.exec("UPDATE t SET s = 'x'")
 	j.restore()

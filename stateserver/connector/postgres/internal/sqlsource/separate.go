@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgproto3"
+
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
@@ -25,6 +27,9 @@ func (e ofRelation) Unwrap() error { return e.error }
 
 // blame names the relation in an error that would stop the job. The error may be nil.
 func (p *planned) blame(err error) error {
+	if _, ok := errors.AsType[*pgproto3.ExceededMaxBodyLenErr](err); ok {
+		err = p.tooWide()
+	}
 	if err == nil || !capture.StopsJob(err) {
 		return err
 	}
