@@ -64,7 +64,7 @@ func Equality(e *planv1.Expr) (left, right *planv1.Expr, nullsMatch, ok bool) {
 	return arguments(e)[0], arguments(e)[1], hasTrait(e, lenient), true
 }
 
-// MayFail reports whether an expression may return an error for some row. Limits of size do not count.
+// MayFail reports whether an expression may return an error for some row. Limits of the nodes do not count.
 func MayFail(e *planv1.Expr) bool {
 	f, args := functionOf(e), arguments(e)
 	switch {

@@ -25,7 +25,7 @@ type function struct {
 type traits uint64
 
 const (
-	total          traits = 1 << iota // never fails, except by a limit of size
+	total          traits = 1 << iota // never fails, except by a limit of the nodes
 	nullable                          // may be NULL although no argument is
 	lenient                           // may have a value although an argument is NULL
 	needsFirst                        // is lenient, but not about its first argument

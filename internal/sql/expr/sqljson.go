@@ -41,6 +41,8 @@ type pathSearch struct {
 	path             simplePath
 	onEmpty, onError value.Value
 	options          JSONOptions
+	// `reading` is the session in which items are converted.
+	reading *value.Session
 }
 
 var (
@@ -56,7 +58,7 @@ func searchPath(convert func(*pathSearch, []value.JSONB) (value.Value, error)) b
 		if err != nil {
 			return nil, err
 		}
-		s := &pathSearch{call: c, options: JSONOptions(constantInt(c.exprs[4]))}
+		s := &pathSearch{call: c, options: JSONOptions(constantInt(c.exprs[4])), reading: c.ForValidation()}
 		s.onEmpty, _ = ConstantValue(c.exprs[2])
 		s.onError, _ = ConstantValue(c.exprs[3])
 		if s.path, err = parsePath(c.Session, written); err != nil {
@@ -75,7 +77,7 @@ func searchPath(convert func(*pathSearch, []value.JSONB) (value.Value, error)) b
 			default:
 				v, err = convert(s, items)
 			}
-			if err != nil && s.options&FailsOnError == 0 {
+			if err != nil && s.options&FailsOnError == 0 && !value.IsOwnLimit(err) {
 				return s.onError, nil
 			}
 			return v, err
@@ -94,9 +96,9 @@ func (s *pathSearch) scalar(items []value.JSONB) (value.Value, error) {
 	case value.IsDocument(s.result):
 		return value.Text(string(item)), nil
 	case item == "true" || item == "false": // PostgreSQL prints it as a boolean
-		return value.Parse(s.Session, s.result, string(item[:1]))
+		return value.Parse(s.reading, s.result, string(item[:1]))
 	}
-	return value.Parse(s.Session, s.result, items[0].Unquoted())
+	return value.Parse(s.reading, s.result, items[0].Unquoted())
 }
 
 func (s *pathSearch) document(items []value.JSONB) (value.Value, error) {
@@ -106,9 +108,9 @@ func (s *pathSearch) document(items []value.JSONB) (value.Value, error) {
 	}
 	switch {
 	case s.options&WrapsAll != 0, s.options&WrapsSeveral != 0 && len(items) > 1:
-		return value.Parse(s.Session, s.result, "["+strings.Join(texts, ", ")+"]")
+		return value.Parse(s.reading, s.result, "["+strings.Join(texts, ", ")+"]")
 	case len(items) > 1:
 		return null, errSeveralItems
 	}
-	return value.Parse(s.Session, s.result, texts[0])
+	return value.Parse(s.reading, s.result, texts[0])
 }

@@ -19,6 +19,7 @@ func TestOracle_Standalone(t *testing.T) {
 	d := openDatabase(t, postgrestest.Start(t, "log_min_messages=fatal"), 0, settings("c", "C.UTF-8", "Europe/Berlin", "MDY"))
 	t.Logf("to repeat this run, pass -seed=%d", *seed)
 	t.Run("trigonometry", d.checkTrigonometry)
+	t.Run("own limits", d.checkOwnLimits)
 	if d.version < 18 {
 		t.Log("SQL/JSON and pg_input_is_valid are compared only with PostgreSQL 18 or newer")
 		return
@@ -70,7 +71,10 @@ func (g *generator) validity() string {
 	switch isTime := strings.Contains(name, "time") || strings.Contains(name, "date") || strings.Contains(name, "interval"); {
 	case g.oneIn(2):
 	case isTime:
-		text = g.oneOf("|n/a|2024-02-30|2024-13-01 10:00|25:61:00")
+		text = g.oneOf("|n/a|abc123")
+		if strings.Contains(name, "date") || strings.Contains(name, "timestamp") {
+			text = g.oneOf(text + "|2024-02-30|2024-13-01 10:00|25:61:00|1774794600|2024-03")
+		}
 	default:
 		text = g.damaged(kind)
 	}
@@ -78,6 +82,28 @@ func (g *generator) validity() string {
 		text = strings.ReplaceAll(text, "x", "y")
 	}
 	return fmt.Sprintf("pg_input_is_valid(%s, %s)", quote(text), quote(name))
+}
+
+// checkOwnLimits makes sure that no time which PostgreSQL reads counts as invalid.
+func (d *database) checkOwnLimits(t *testing.T) {
+	const parts = "2026|26|03|3|29|088|1430|143000|260329|20260329|1774790101|2026-03-29|29-Mar-2026|03/29/26|14:30|14:30:00.5|25:00|Mar|march|Sun|" +
+		"GMT|MSK|Z|z|Japan|Europe/Berlin|abc3|+02|-0330|pm|BC|AD|at|on|J2461129|T|y2026m03d29|h14|epoch|infinity|allballs|dst|1.5|1-2|day|days|qtr|ago|@|P1D|PT|n/a"
+	var texts, queries []string
+	var kinds []planv1.Kind
+	for range 5 * *expressions {
+		text := d.oneOf(parts)
+		for range d.IntN(4) {
+			text += d.oneOf(" | | | |, |-|T|.|/|") + d.oneOf(parts)
+		}
+		kind := pick(d.generator, []planv1.Kind{planv1.Kind_KIND_DATE, planv1.Kind_KIND_TIME, planv1.Kind_KIND_TIMESTAMP, planv1.Kind_KIND_TIMESTAMPTZ, interval})
+		texts, kinds = append(texts, text), append(kinds, kind)
+		queries = append(queries, fmt.Sprintf("SELECT %s::%s", quote(text), value.KindName(kind)))
+	}
+	for i, want := range d.ask(t, queries...) {
+		if _, err := value.Parse(d.session, value.TypeOf(kinds[i]), texts[i]); err != nil && !value.IsOwnLimit(err) && want.code == "" {
+			t.Errorf("%s is %s, but counts as invalid: %v", queries[i], want.rows[0], err)
+		}
+	}
 }
 
 // checkTrigonometry allows for the last bits, in which the C libraries differ from each other too.

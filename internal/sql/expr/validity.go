@@ -1,8 +1,6 @@
 package expr
 
 import (
-	"encoding/json"
-
 	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -18,8 +16,12 @@ func IsValidInput(e *planv1.Expr, t *planv1.Type) *planv1.Expr {
 }
 
 func isValidInput(c *call) (Func, error) {
+	session := c.ForValidation()
 	return c.on(0, func(v value.Value) (value.Value, error) {
-		_, err := value.Parse(c.Session, c.exprs[2].Type, v.Text())
+		_, err := value.Parse(session, c.exprs[2].Type, v.Text())
+		if value.IsOwnLimit(err) {
+			return null, err
+		}
 		return value.Bool(err == nil), nil
 	})
 }
@@ -37,8 +39,14 @@ func isJSON(c *call) (Func, error) {
 	isParsed, checksKeys := value.IsDocument(c.exprs[0].Type), isSet(c.exprs[2]) && c.kind(0) != jsonb
 	return c.on(0, func(v value.Value) (value.Value, error) {
 		j := value.JSON(v.Text())
-		isValid := isParsed || json.Valid([]byte(j))
-		return value.Bool(isValid && hasShape(j, shape) && (!checksKeys || j.CheckEscapes() == nil && hasUniqueKeys(j))), nil
+		var err error
+		if !isParsed {
+			err = value.CheckJSON(v.Text())
+		}
+		if value.IsOwnLimit(err) {
+			return null, err
+		}
+		return value.Bool(err == nil && hasShape(j, shape) && (!checksKeys || j.CheckEscapes() == nil && hasUniqueKeys(j))), nil
 	})
 }
 

@@ -1,9 +1,7 @@
 package value
 
 import (
-	"encoding/json"
 	"strings"
-	"unsafe"
 
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -17,8 +15,8 @@ func IsDocument(t *planv1.Type) bool {
 }
 
 func parseDocument(text string) (Value, error) {
-	if !json.Valid(unsafe.Slice(unsafe.StringData(text), len(text))) {
-		return Value{}, errJSONSyntax
+	if err := CheckJSON(text); err != nil {
+		return Value{}, err
 	}
 	return ParseText(text)
 }

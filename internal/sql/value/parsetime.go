@@ -1,6 +1,7 @@
 package value
 
 import (
+	"fmt"
 	"math"
 	"regexp"
 	"slices"
@@ -41,7 +42,8 @@ func unreadTime(kind planv1.Kind, text string) error {
 	case planv1.Kind_KIND_INTERVAL:
 		example = "1 year 2 days 03:00:00"
 	}
-	return Errorf(CodeUnsupported, "invalid or unsupported input for type %s: %s; write it like '%s'", KindName(kind), Quote(text), example)
+	message := fmt.Sprintf("invalid or unsupported input for type %s: %s; write it like '%s'", KindName(kind), Quote(text), example)
+	return &Error{Code: CodeUnsupported, Message: message, isCertain: !mayBeTime(kind, lower)}
 }
 
 var specialTime = regexp.MustCompile(`allballs|epoch|infinity|^pt|[./]|[a-z][-+]`)
