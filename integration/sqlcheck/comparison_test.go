@@ -145,6 +145,8 @@ func (c *comparison) interrupt() error {
 	return err
 }
 
+var errOnlyPostgresFails = errors.New("only PostgreSQL fails")
+
 func (c *comparison) check() error {
 	held, err := c.job.Checkpoint()
 	if err != nil {
@@ -158,7 +160,7 @@ func (c *comparison) check() error {
 		c.held++
 		return nil
 	case err != nil:
-		return fmt.Errorf("only PostgreSQL fails: %w", err)
+		return fmt.Errorf("%w: %w", errOnlyPostgresFails, err)
 	case held != "":
 		return fmt.Errorf("PostgreSQL has an answer, but the output is held: %s", held)
 	}

@@ -83,6 +83,7 @@ func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err err
 	}
 	a.argument = expr.Element(parts)
 	return a, cmp.Or(err, checkOwnOrder(&planv1.Top{Order: a.call.Order}, s.from.sorted && call.Over == nil, name, call.Location),
+		s.checkOrdered(len(a.call.Order) == 0 && call.Over == nil, name, call.Location),
 		only(call, call.Location, "funcname", "args", "agg_filter", "agg_distinct", "agg_order", "agg_within_group", "over", "funcformat"))
 }
 

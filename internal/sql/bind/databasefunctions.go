@@ -53,7 +53,7 @@ func (b *binder) inlineSource(source string, arguments []*planv1.Expr) (*planv1.
 	n, err := parseOne(source)
 	definition := n.GetCreateFunctionStmt()
 	f := &function{body: onlyExpression(definition)}
-	if f.body == nil || len(definition.Parameters) != len(arguments) {
+	if f.body == nil || len(definition.Parameters) != len(arguments) || hidesParameter(definition) {
 		return nil, cmp.Or(err, errUndelegable)
 	}
 	f.name = words(definition.Funcname)[len(definition.Funcname)-1]

@@ -64,8 +64,8 @@ func (s scope) delegateAggregate(name string, call *ast.FuncCall, isExtreme bool
 		a.call = expr.PlannedAggregate(name, t)
 		a.call.Order = []*planv1.SortKey{{Type: t, Descending: name == "max"}}
 		a.argument = logical.Relabel(first, t)
-	case s.from.sorted && isUnordered && len(s.from.listOrder()) == 0:
-		return a, checkOwnOrder(&planv1.Top{}, true, name, call.Location)
+	case (s.from.sorted || s.env.call != nil) && isUnordered && len(s.from.listOrder()) == 0:
+		return a, cmp.Or(checkOwnOrder(&planv1.Top{}, s.from.sorted, name, call.Location), s.checkOrdered(true, name, call.Location))
 	default:
 		a.call = groupOf(arguments, call.AggDistinct)
 		if isUnordered {

@@ -98,7 +98,8 @@ func (s scope) collected(q *query, offset int32) (*query, error) {
 		return nil, refusal.At(offset, syntaxError, "subquery must return only one column")
 	}
 	call, parts, err := s.scalar.Collection("array_agg", q.node.Columns()[:1], offset)
-	if err := cmp.Or(err, q.unsortable, checkOwnOrder(&planv1.Top{Order: q.order}, q.sorted, "ARRAY", offset)); err != nil {
+	if err := cmp.Or(err, q.unsortable, checkOwnOrder(&planv1.Top{Order: q.order}, q.sorted, "ARRAY", offset),
+		s.checkOrdered(len(q.order) == 0, "ARRAY", offset)); err != nil {
 		return nil, err
 	}
 	call.Type = value.ArrayOf(q.node.Types[0])

@@ -102,7 +102,8 @@ func (s *selection) distinctOn(order []*planv1.SortKey) (*planv1.Top, error) {
 		top.Order = append(top.Order, key)
 	}
 	choosesRow := slices.ContainsFunc(s.targets, func(e *planv1.Expr) bool { return !hasColumn(top.Partition, uint32(logical.Index(s.targets, e))) })
-	return top, s.tolerate(checkOwnOrder(top, s.from.sorted && choosesRow, "DISTINCT ON", offset))
+	return top, s.tolerate(cmp.Or(checkOwnOrder(top, s.from.sorted && choosesRow, "DISTINCT ON", offset),
+		s.checkOrdered(choosesRow && len(top.Order) == 0, "DISTINCT ON", offset)))
 }
 
 // checkOwnOrder refuses a Top that relies on the order of a subquery. PostgreSQL does not promise that order, but usually keeps it.
@@ -143,11 +144,13 @@ func (s *selection) limit(q *query, byRank bool) error {
 	if byRank {
 		s.lastRank.Limit = top.Limit
 	}
+	offset := scalar.Offset(cmp.Or(s.stmt.LimitCount, s.stmt.LimitOffset))
+	open := s.checkOrdered(s.choosesAnyRows(q), "choosing among several rows", offset)
 	q.node = logical.New(logical.Top{Top: top}, q.node)
 	for i, key := range q.order[:min(len(q.order), len(s.stmt.SortClause))] { // a function's ordinality orders rows without ORDER BY
 		err = cmp.Or(err, s.checkRankable(key.Type, scalar.Offset(s.stmt.SortClause[i])))
 	}
-	return cmp.Or(err, checkOwnOrder(top, q.sorted, "LIMIT or OFFSET", scalar.Offset(cmp.Or(s.stmt.LimitCount, s.stmt.LimitOffset))))
+	return cmp.Or(err, checkOwnOrder(top, q.sorted, "LIMIT or OFFSET", offset), open)
 }
 
 // rowCount evaluates the argument of LIMIT or OFFSET. A negative number is refused with the given code.

@@ -56,7 +56,7 @@ func readQueryBody(source string) (*queryBody, error) {
 		f.text = body[:s.StmtLocation+s.StmtLen]
 	}
 	f.tree = statements[0].Stmt
-	return f, cmp.Or(f.applyOptions(), f.checkSignature(), f.checkConstants())
+	return f, cmp.Or(f.applyOptions(), f.checkSignature(), f.checkConstants(), f.checkTableNames())
 }
 
 // printedBody returns the statements of BEGIN ATOMIC, or the expression of RETURN as a query.
@@ -102,7 +102,7 @@ func (f *queryBody) returnedQuery(body string) string {
 }
 
 // planningSetting matches the settings that decide how a query runs, and not what it returns.
-var planningSetting = regexp.MustCompile(`^(enable_.*|jit.*|.*_cost|.*_collapse_limit|work_mem|hash_mem_multiplier|max_parallel_workers_per_gather|plan_cache_mode|statement_timeout)$`)
+var planningSetting = regexp.MustCompile(`^(enable_\w*|jit\w*|\w*_cost|\w*_collapse_limit|work_mem|hash_mem_multiplier|max_parallel_workers_per_gather|plan_cache_mode|statement_timeout)$`)
 
 func (f *queryBody) applyOptions() error {
 	for _, n := range f.Options {
@@ -123,7 +123,16 @@ func (f *queryBody) applyOptions() error {
 
 var polymorphicType = regexp.MustCompile(`^any(element|array|nonarray|enum|range|multirange|compatible.*)?$`)
 
-func (f *queryBody) checkSignature() (err error) {
+// hidesParameter reports whether a function is in PL/pgSQL, and has a parameter that the variable FOUND hides.
+func hidesParameter(f *ast.CreateFunctionStmt) bool {
+	language, _ := bodyOf(f)
+	return language == "plpgsql" && slices.ContainsFunc(f.Parameters, func(n *ast.Node) bool {
+		return n.GetFunctionParameter().Name == "found" && !isOutput(n.GetFunctionParameter())
+	})
+}
+
+func (f *queryBody) checkSignature() error {
+	err := forbid(hidesParameter(f.CreateFunctionStmt), -1, "a parameter named found", "")
 	for _, p := range f.inputs() {
 		parts := words(p.ArgType.Names)
 		err = cmp.Or(err, forbid(p.Mode == ast.FunctionParameterMode_FUNC_PARAM_VARIADIC, -1, "VARIADIC", ""),

@@ -121,10 +121,15 @@ func (b *binder) rowsOf(c *queryCall) (*relation, error) {
 func (b *binder) asResult(f *queryFunction, i int, e *planv1.Expr) (*planv1.Expr, error) {
 	got, want := f.columns[i], f.results[i]
 	fits := got.TypeName == want.TypeName && (want.Type.Modifier == nil || proto.Equal(withCollation(got.Type, nil), withCollation(want.Type, nil)))
-	if !fits && (want.IsDomain || f.isPLpgSQL && f.object.ReturnsRows) {
+	isWholeResult := f.object.Composite && len(f.results) == 1 && mayBeRow(got.Type) // PostgreSQL takes a row for the result itself
+	if !fits && (want.IsDomain || isWholeResult || f.isPLpgSQL && f.object.ReturnsRows) {
 		return nil, refusal.At(-1, typeMismatch, "the column %d has the type %s, but the function returns another, %s", i+1, got.TypeName, want.TypeName)
 	}
 	return b.convert(e, want.Type, scalar.Assignment, -1)
+}
+
+func mayBeRow(t *planv1.Type) bool {
+	return t.Kind == planv1.Kind_KIND_RECORD || t.Kind == planv1.Kind_KIND_OTHER
 }
 
 // queryValue binds a node that cannot be delegated because it reads a table. A call that returns one value becomes a subquery.
@@ -194,6 +199,7 @@ func (s scope) inlineRows(call *ast.FuncCall, m *meaning, o *catalog.Object) (*r
 		return nil, err
 	}
 	r.node = r.node.Where(guards...)
+	r.sorted = true // a caller may rely on the order of UNION ALL or VALUES too
 	if !o.Composite {
 		r.fields[0].name = c.function.resultName()
 		r.fields[0].isRow = true

@@ -54,9 +54,10 @@ func (s scope) queryFunctionOf(m *meaning, o *catalog.Object) (f *queryFunction,
 	}
 	d, key := s.delegator, [2]string{o.Description, s.env.call.searchPath()}
 	if d.queries[key] == nil {
-		if d.queries[key], err = s.resolveFunction(*o); err != nil {
+		if f, err = s.resolveFunction(*o); err != nil {
 			return nil, err
 		}
+		d.queries[key] = f
 	}
 	f = d.queries[key]
 	d.definitions = logical.AddDefinitions(logical.AddDefinitions(d.definitions, m.definition), f.definitions...)

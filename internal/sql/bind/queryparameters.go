@@ -51,6 +51,32 @@ func (f *queryBody) isVariable(name string) bool {
 	return name == "found" || name != "" && slices.ContainsFunc(f.parameters(), func(p *ast.FunctionParameter) bool { return p.Name == name })
 }
 
+// checkTableNames refuses a bare name that is both a variable and a table. A function takes it for the table's row, and the lateral
+// query for the variable.
+func (f *queryBody) checkTableNames() error {
+	var tables, variables []string
+	visitNodes(f.tree, func(node any) {
+		switch n := node.(type) {
+		case *ast.Node:
+			if f.isVariable(bareName(n)) {
+				variables = append(variables, bareName(n))
+			}
+		case *ast.RangeVar:
+			if n.Alias == nil {
+				tables = append(tables, n.Relname)
+			}
+		case *ast.RangeFunction:
+			if n.Alias == nil {
+				tables = append(tables, scalar.ColumnName(n.Functions[0].GetList().Items[0]))
+			}
+		case *ast.Alias:
+			tables = append(tables, n.Aliasname)
+		}
+	})
+	isTable := func(name string) bool { return slices.Contains(tables, name) }
+	return forbid(slices.ContainsFunc(variables, isTable), -1, "a name that may mean a table's row or a parameter", "give the table another alias")
+}
+
 // rowAlias returns the alias of the parameters' row. That is the function's name if the query writes it before a parameter.
 func (f *queryBody) rowAlias() (string, error) {
 	var qualifies, isTaken bool

@@ -54,6 +54,9 @@ func (b *binder) checkUses() error {
 			return refusal.At(s.uses.Offsets[conflict.Use], "0A000", "%s", conflict.Cause).WithHint("%s", conflict.Remedy)
 		case s.source != nil:
 			s.source.Assumptions = &planv1.Assumptions{Uses: s.uses.All}
+			if slices.ContainsFunc(s.uses.All, isReader) {
+				s.source.Assumptions.InliningRules = InliningRules
+			}
 			if b.delegator != nil && b.isHome(s) {
 				s.source.Assumptions.Definitions = b.delegator.definitions
 			}

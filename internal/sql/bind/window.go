@@ -45,7 +45,8 @@ func (s scope) windowFunction(name string, call *ast.FuncCall) (*planv1.Expr, er
 	i := s.selection.addWindowCall(windowCall{w.top, c})
 	needsOrder := c.Aggregate == nil || expr.Collects(c.Aggregate) || w.frame.Rows && (w.frame.Start != nil || w.frame.End != nil)
 	return inheritCollate(expr.Column(firstWindowColumn+i, c.Type), origins...),
-		cmp.Or(checkOwnOrder(w.top, s.from.sorted && needsOrder, "a window function", offset), checkWidth(i+1, offset), s.spend(i))
+		cmp.Or(checkOwnOrder(w.top, s.from.sorted && needsOrder, "a window function", offset),
+			s.checkOrdered(needsOrder && len(w.top.Order) == 0, "a window function", offset), checkWidth(i+1, offset), s.spend(i))
 }
 
 // addWindowCall returns the position of a call, and adds the call if it is new.
@@ -56,7 +57,10 @@ func (s *selection) addWindowCall(w windowCall) int {
 		}
 		return expr.Column(logical.Intern(&s.windowInputs, e), e.Type)
 	})
-	if i := slices.IndexFunc(s.windowCalls, func(o windowCall) bool { return proto.Equal(o.top, w.top) && proto.Equal(o.call, w.call) }); i >= 0 {
+	isSame := func(o windowCall) bool {
+		return slices.EqualFunc(o.call.Arguments, w.call.Arguments, logical.Equal) && proto.Equal(o.top, w.top) && proto.Equal(o.call, w.call)
+	}
+	if i := slices.IndexFunc(s.windowCalls, isSame); i >= 0 {
 		return i
 	}
 	s.windowCalls = append(s.windowCalls, w)

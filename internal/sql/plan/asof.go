@@ -131,7 +131,7 @@ func (l *latestRow) addBound(e, order *planv1.Expr) bool {
 	}
 	l.add(outer, inner)
 	l.Strict = len(name) == 1
-	isTime := expr.IsMoment(inner.Type) && inner.Type.Kind == outer.Type.Kind || isInteger(inner.Type) && isInteger(outer.Type)
+	isTime := expr.IsMoment(inner.Type) && inner.Type.Kind == outer.Type.Kind || logical.IsInteger(inner.Type) && logical.IsInteger(outer.Type)
 	if order.Type.Kind == planv1.Kind_KIND_DATE && inner.Type.Kind != order.Type.Kind && expr.Name(inner) == "cast" {
 		inner = logical.Arguments(inner)[0] // midnights have the order of their dates
 	}

@@ -23,7 +23,7 @@ func findBoundNumbers(n *logical.Node, in *facts) boundNumbers {
 		if i, ok := logical.ColumnOf(epochOf(e)); ok && in.columns[i].spacing >= value.Second {
 			return i
 		}
-		return columnIn(n.Inputs[0], e)
+		return logical.ColumnIn(n.Inputs[0], e)
 	})}
 }
 

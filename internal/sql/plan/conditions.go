@@ -108,33 +108,10 @@ func nonNull(conditions []*planv1.Expr) (columns []int) {
 			operands = logical.Arguments(e)
 		}
 		for _, operand := range terms("*", operands...) { // a product is null if a factor is
-			if i, ok := logical.ColumnOf(uncast(operand)); ok {
+			if i, ok := logical.ColumnOf(logical.Uncast(operand)); ok {
 				columns = append(columns, i)
 			}
 		}
 	}
 	return columns
-}
-
-// uncast removes a cast that keeps different values different.
-func uncast(e *planv1.Expr) *planv1.Expr {
-	if expr.Name(e) == "cast" && e.Type.Modifier == nil && sameEquality(logical.Arguments(e)[0].Type, e.Type) {
-		return logical.Arguments(e)[0]
-	}
-	return e
-}
-
-// sameEquality reports whether values that differ as type a also differ as type b.
-func sameEquality(a, b *planv1.Type) bool {
-	if a.Element != nil && b.Element != nil {
-		a, b = a.Element, b.Element
-	}
-	isText := func(t *planv1.Type) bool {
-		return t.Kind == planv1.Kind_KIND_TEXT || t.Kind == planv1.Kind_KIND_VARCHAR
-	}
-	return a.Kind == b.Kind || isText(a) && isText(b) || isInteger(a) && (isInteger(b) || b.Kind == planv1.Kind_KIND_NUMERIC)
-}
-
-func isInteger(t *planv1.Type) bool {
-	return t.Kind == planv1.Kind_KIND_INT2 || t.Kind == planv1.Kind_KIND_INT4 || t.Kind == planv1.Kind_KIND_INT8
 }

@@ -142,16 +142,8 @@ func (f *facts) ofScan(n *logical.Node, op logical.Scan) {
 	}
 }
 
-// columnIn returns the column of n from which e has its value, if e differs wherever that column does. Otherwise it returns -1.
-func columnIn(n *logical.Node, e *planv1.Expr) int {
-	if i, ok := logical.ColumnOf(uncast(e)); ok && sameEquality(n.Types[i], uncast(e).Type) {
-		return i
-	}
-	return -1
-}
-
 func (f *facts) ofProject(n *logical.Node, in *facts) {
-	origins := logical.Map(n.Exprs, func(e *planv1.Expr) int { return columnIn(n.Inputs[0], e) })
+	origins := logical.Map(n.Exprs, func(e *planv1.Expr) int { return logical.ColumnIn(n.Inputs[0], e) })
 	for i, e := range n.Exprs {
 		f.columns[i].notNull = expr.NotNull(e, in.isNotNull)
 		if origins[i] >= 0 && isColumn(e) {
@@ -239,8 +231,8 @@ func equatedColumns(n *logical.Node) (equated columnSet, partners []int) {
 		if !ok {
 			continue
 		}
-		a := columnIn(n, key.sides[0])
-		b := columnIn(n, key.sides[1])
+		a := logical.ColumnIn(n, key.sides[0])
+		b := logical.ColumnIn(n, key.sides[1])
 		equated = append(equated, a, b)
 		if a >= 0 && b >= 0 {
 			partners[a] = b

@@ -128,7 +128,7 @@ func rankLimit(e *planv1.Expr, rank int) (limit int64, exact bool) {
 	}
 	for _, operand := range operands[1:] {
 		v, ok := expr.ConstantValue(operand)
-		if !ok || v.IsNull() || !isInteger(operand.Type) {
+		if !ok || v.IsNull() || !logical.IsInteger(operand.Type) {
 			return unlimited, false
 		}
 		limit = max(limit, v.Int())

@@ -75,7 +75,7 @@ func (p *product) references(known []*facts) (all []reference) {
 				continue
 			}
 			to := p.members[r.to]
-			equated[r] = setOf(equated[r], []int{columnIn(to.Node, to.own(sides[1:])[0])})
+			equated[r] = setOf(equated[r], []int{logical.ColumnIn(to.Node, to.own(sides[1:])[0])})
 			if known[r.to].isUnique(equated[r]) {
 				all = append(all, r)
 			}

@@ -58,7 +58,7 @@ func (c *correlation) rekeyed(p pulled, n *logical.Node, start int) pulled {
 
 // isUnique reports whether an outer row matches at most one row.
 func (c *correlation) isUnique(p pulled) bool {
-	return earlyFacts(p.node).isUnique(setOf(logical.Map(c.keys(p), func(e *planv1.Expr) int { return columnIn(p.node, e) })))
+	return earlyFacts(p.node).isUnique(setOf(logical.Map(c.keys(p), func(e *planv1.Expr) int { return logical.ColumnIn(p.node, e) })))
 }
 
 // isKeyed reports whether p's keys divide its rows among the outer rows, and the given values can be computed for all those rows.

@@ -32,3 +32,4 @@ SELECT id, only_sale(id) FROM shops -- fails
 ;
 SELECT * FROM since();
 SELECT * FROM labels('abcd', 1.5, ARRAY[1, 2], 'xy');
+SELECT id, cents_of(id), seller_of(id), least_of(id), sum_of(id), sells(id) FROM shops;

@@ -35,3 +35,10 @@ CREATE FUNCTION name_of(x int) RETURNS text RETURN (SELECT name FROM shops WHERE
 CREATE FUNCTION only_sale(x int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT cents FROM sales WHERE shop = x); END';
 CREATE FUNCTION since() RETURNS SETOF int LANGUAGE sql AS $$SELECT id FROM sales WHERE at > '2026-03-02'$$;
 CREATE FUNCTION labels(c char(3), f double precision, a int[], v varchar) RETURNS SETOF text LANGUAGE sql AS $$SELECT concat(c, f, v) FROM sales WHERE id = ANY (a)$$;
+CREATE TYPE tags AS (tag text);
+CREATE TABLE posts (id int PRIMARY KEY, tag tags);
+CREATE FUNCTION cents_of(x bigint) RETURNS int LANGUAGE sql AS 'SELECT cents FROM sales WHERE id = x AND cents > 5';
+CREATE FUNCTION seller_of(x int) RETURNS text LANGUAGE sql AS 'SELECT h.name FROM shops h, sales s WHERE s.id = x AND h.id = s.shop LIMIT 1';
+CREATE FUNCTION least_of(x int) RETURNS int LANGUAGE sql AS 'SELECT h.least FROM sales s LEFT JOIN shops h ON h.id = s.shop WHERE s.id = x';
+CREATE FUNCTION sum_of(x int) RETURNS bigint LANGUAGE sql AS 'SELECT sum(cents) FROM sales WHERE shop = x GROUP BY shop';
+CREATE FUNCTION sells(x int) RETURNS bool LANGUAGE sql AS 'SELECT true FROM sales WHERE shop = x';

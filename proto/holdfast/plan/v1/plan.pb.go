@@ -2313,9 +2313,11 @@ func (x *Query) GetDeclaration() *Declaration {
 
 // Assumptions lists what must stay true of a database, besides its tables and views, for a plan to mean what its query means.
 type Assumptions struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Uses          []*Use                 `protobuf:"bytes,1,rep,name=uses,proto3" json:"uses,omitempty"`
-	Definitions   []*Definition          `protobuf:"bytes,70,rep,name=definitions,proto3" json:"definitions,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	Uses        []*Use                 `protobuf:"bytes,1,rep,name=uses,proto3" json:"uses,omitempty"`
+	Definitions []*Definition          `protobuf:"bytes,70,rep,name=definitions,proto3" json:"definitions,omitempty"`
+	// The edition of the rules by which the queries of functions were inlined. It is set only if a use has the kind READER.
+	InliningRules uint32 `protobuf:"varint,71,opt,name=inlining_rules,json=inliningRules,proto3" json:"inlining_rules,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2362,6 +2364,13 @@ func (x *Assumptions) GetDefinitions() []*Definition {
 		return x.Definitions
 	}
 	return nil
+}
+
+func (x *Assumptions) GetInliningRules() uint32 {
+	if x != nil {
+		return x.InliningRules
+	}
+	return 0
 }
 
 // Definition stands for all that a database defines under one name, besides what is built in.
@@ -5071,10 +5080,11 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\areasons\x18\x05 \x03(\tR\areasons\x12\x1f\n" +
 	"\vwider_rules\x18\x06 \x01(\bR\n" +
 	"widerRules\x12?\n" +
-	"\vdeclaration\x18d \x01(\v2\x1d.holdfast.plan.v1.DeclarationR\vdeclaration\"x\n" +
+	"\vdeclaration\x18d \x01(\v2\x1d.holdfast.plan.v1.DeclarationR\vdeclaration\"\x9f\x01\n" +
 	"\vAssumptions\x12)\n" +
 	"\x04uses\x18\x01 \x03(\v2\x15.holdfast.plan.v1.UseR\x04uses\x12>\n" +
-	"\vdefinitions\x18F \x03(\v2\x1c.holdfast.plan.v1.DefinitionR\vdefinitions\"\x7f\n" +
+	"\vdefinitions\x18F \x03(\v2\x1c.holdfast.plan.v1.DefinitionR\vdefinitions\x12%\n" +
+	"\x0einlining_rules\x18G \x01(\rR\rinliningRules\"\x7f\n" +
 	"\n" +
 	"Definition\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.plan.v1.UseKindR\x04kind\x12\x16\n" +
