@@ -226,6 +226,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	s.upstream = upstream.NewWatcher(s.node, s.lead.Leads, cfg.Connectors, s.log)
 	if cfg.SQL != nil {
 		s.upstream.Known = cfg.SQL.Slot
+		s.states.IsDisposable = cfg.SQL.IsDisposable
 	}
 	s.admin = admin.New(s.node, admin.Config{
 		States: s.states, Storages: cfg.Storages, Connectors: cfg.Connectors, Publishers: s.publishers, Limits: stream.Limits(), MetricsAddress: cfg.MetricsAddress,

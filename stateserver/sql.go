@@ -22,6 +22,8 @@ type SQL interface {
 	Status(view *coordinator.View, jobID string) *holdfastv1.ResultStatus
 	// Slot returns the replication slot of a served job, if this node has lately visited it.
 	Slot(job string) (connector.Slot, bool)
+	// IsDisposable reports whether the leader rebuilds a job from its database when the job's state cannot be restored.
+	IsDisposable(spec *holdfastv1.JobSpec) bool
 }
 
 // Link returns the node's access to the log.

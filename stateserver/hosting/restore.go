@@ -66,7 +66,7 @@ func retryRestore[T any](ctx context.Context, log *slog.Logger, sub *subject, be
 			return out, errRestore{noMemory(err)}
 		case errors.As(err, &refused{}):
 			return out, err
-		case lost(err), !refusing.IsZero() && time.Since(refusing) > RestorePatience:
+		case lost(err), !refusing.IsZero() && time.Since(refusing) > sub.patience(err):
 			return out, errRestore{coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED,
 				fmt.Sprintf("the state of checkpoint %d cannot be restored: %s", sub.restore.CheckpointID, err), "checkpoint", fmt.Sprint(sub.restore.CheckpointID))}
 		}

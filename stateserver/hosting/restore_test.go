@@ -43,6 +43,18 @@ func TestRestore_RefusedForAWhile(t *testing.T) {
 	})
 }
 
+func TestRestore_DisposableStateIsGivenUpSoonOnlyIfItIsMissing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		sub := &subject{isDisposable: func(*holdfastv1.JobSpec) bool { return true }}
+		if _, err := refusedFor(t, sub, storage.ErrNotFound, time.Minute); !errors.As(err, &errRestore{}) {
+			t.Errorf("a file that is missing for a minute gives %v, want a failed restore", err)
+		}
+		if _, err := refusedFor(t, sub, storage.ErrAccessDenied, time.Minute); err != nil {
+			t.Errorf("a file that is denied for a minute gives %v, want that the restore waits", err)
+		}
+	})
+}
+
 // Where another node sees the snapshot the attempt goes there.
 func TestRestore_Elsewhere(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -2,6 +2,7 @@ package hosting
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -17,12 +18,22 @@ const (
 	// RestorePatience is how long a node retries a restore that the storage refuses. The cause may go away, for example when a
 	// mount appears, a role is renewed or a clock is corrected. After that time the job is suspended, so that the user notices.
 	RestorePatience = 5 * time.Minute
+	// disposablePatience takes its place if a file is missing, and the job can be rebuilt without its state.
+	disposablePatience = 10 * time.Second
 	// elsewhereAfter is how long the storage may refuse a restore before this node asks other nodes whether those nodes can see the
 	// snapshot.
 	elsewhereAfter = 3 * time.Second
 	// askWait is the timeout for asking one other node whether it can see the snapshot.
 	askWait = time.Second
 )
+
+// patience returns how long a restore is retried that the storage refuses with an error.
+func (sub *subject) patience(err error) time.Duration {
+	if errors.Is(err, storage.ErrNotFound) && sub.isDisposable != nil && sub.isDisposable(sub.spec) {
+		return disposablePatience
+	}
+	return RestorePatience
+}
 
 // Elsewhere is the error for an attempt that this node cannot start but another node can.
 type Elsewhere struct {

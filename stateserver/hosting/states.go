@@ -68,6 +68,9 @@ type States struct {
 
 	mu        sync.Mutex
 	bySubtask map[uint64]*slot
+
+	// IsDisposable reports whether a job can be rebuilt without its state. It may be nil, and is set before the first state is opened.
+	IsDisposable func(*holdfastv1.JobSpec) bool
 }
 
 // slot serializes the opening and closing of one subtask's state on this node.
@@ -167,6 +170,8 @@ type subject struct {
 	stopWaiting context.CancelFunc
 	// seenBy is States.seenBy. If it is nil, no other node is asked.
 	seenBy func(ctx context.Context, sub *subject) (address string)
+	// isDisposable is States.IsDisposable.
+	isDisposable func(*holdfastv1.JobSpec) bool
 	// `account` tracks the memory of the most recently opened state.
 	account *budget.Account
 }
@@ -358,7 +363,7 @@ func (m *States) CloseAll() {
 
 // subjectOf reads the information that an attempt needs from this node's replicated state.
 func (m *States) subjectOf(subtask, token uint64) (*subject, error) {
-	sub := &subject{seenBy: m.seenBy}
+	sub := &subject{seenBy: m.seenBy, isDisposable: m.IsDisposable}
 	var err error
 	m.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		v, ok := view.Subtask(subtask)

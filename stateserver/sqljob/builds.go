@@ -136,7 +136,7 @@ func (s *stored) hasConnectionsOf(other *stored) bool {
 func (k *keeper) observeBuilds(ctx context.Context, d *holdfastv1.JobDescription, seen *supervisor.Observation) {
 	seen.Together = !k.plan.independent()
 	if seen.Together { // otherwise each doubt has become the problem of a build
-		seen.Doubt = cause.Of(cause.Changed, strings.Join(k.findings.Doubts, "; "))
+		seen.Doubt = cause.Of(cause.Changed, cmp.Or(strings.Join(k.findings.Doubts, "; "), k.distrust))
 	}
 	if gate := k.plan.buildGate(); gate != nil {
 		isFresh := k.readBuilds(ctx, gate)

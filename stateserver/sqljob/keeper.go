@@ -95,6 +95,8 @@ type generation struct {
 	plan     *stored
 	settings jobSettings
 	builds   []build
+	// `distrust` is the result of the plan's method.
+	distrust string
 	visit
 	// hasSettled is set once a checkpoint has been written. hasUnusedSlot is then the result of keepsUnusedSlot.
 	hasSettled, hasUnusedSlot bool
@@ -129,6 +131,7 @@ func (k *keeper) turnTo(d *holdfastv1.JobDescription) (err error) {
 	next := generation{jobID: d.GetSummary().GetJobId(), plan: maintaining(d.GetSpec())}
 	if next.plan != nil {
 		next.builds = next.plan.builds()
+		next.distrust = next.plan.distrust()
 		if next.settings, err = readSettings(next.plan.script.GetSettings(), next.plan.script.GetOverrides()); err != nil {
 			return err
 		}

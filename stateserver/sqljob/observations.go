@@ -29,6 +29,10 @@ func (k *keeper) observe(ctx context.Context, d *holdfastv1.JobDescription) supe
 		Impediment: k.impediment(d), Trouble: troubleOf(d), IsSuspended: isSuspended(d), Checkpoint: checkpoint, Written: checkpoint,
 		Lateness: cause.Of(cause.Waiting, lateView(d, k.plan)), Lock: k.lock, HasUnusedSlot: k.hasUnusedSlot,
 	}
+	if damage := k.plan.damageOf(d); damage.IsSet() {
+		seen.Impediment = damage
+		seen.Trouble = supervisor.Diverged
+	}
 	if held := heldOutput(d); seen.Trouble == 0 && held != nil && !held.Failing {
 		seen.Trouble = supervisor.Stalled
 	}
@@ -175,6 +179,9 @@ func (k *keeper) describeBuilds(d *holdfastv1.JobDescription, rows map[string]po
 			ID: b.Id, View: b.view.ID, Version: b.view.Version, Token: b.view.Token, IsRecomputed: b.mode.Query != nil, Follows: k.origin.follows(b),
 			HasReleased: row.HasReleased() || b.Inherited, Position: row.LSN, CommittedAt: row.CommittedAt,
 			Hold: cause.Decode(row.Hold, cause.Waiting), Problem: cause.Decode(row.Problem, cause.Rejected),
+		}
+		if b.isDistrusted() && k.plan.independent() {
+			seen.Version = distrustedVersion
 		}
 		if b.mode.Query.GetPeriodic() != "" {
 			seen.Period = k.settings.recomputing.Interval + clockInterval

@@ -96,7 +96,11 @@ func (x *submission) repair(ctx context.Context, old *stored, t supervisor.Troub
 }
 
 // checkModes leaves it to the user to give up an incremental view. Otherwise the middle of a migration could make it slow for good.
+// A view that may be wrong is not worth keeping.
 func checkModes(next, old *stored) error {
+	if old.distrust() != "" {
+		return nil
+	}
 	was := plan.Views(old.plan)
 	for _, v := range plan.Views(next.plan) {
 		if v.Query != nil && slices.Contains(was, plan.View{Name: v.Name}) {
