@@ -103,10 +103,10 @@ func TestValues_AnUnreadableOneFailsOnlyItsReaders(t *testing.T) {
 	const deep, long = "(repeat('[', 1100) || repeat(']', 1100))::jsonb", "repeat('x', 17 << 20)"
 	r := newRigWith(t, harness.Options{Size: 1})
 	r.run(`CREATE TABLE docs (id int PRIMARY KEY, doc jsonb, list jsonb[], note text, n int); CREATE TABLE named (k interval PRIMARY KEY, n int);
-		CREATE TABLE bag (doc jsonb, note text, n int); CREATE TABLE huge (id int PRIMARY KEY, note text);
+		CREATE TABLE bag (doc jsonb, note text, n int); CREATE TABLE huge (id int PRIMARY KEY, note text); CREATE TABLE vast (LIKE huge INCLUDING ALL);
 		INSERT INTO docs VALUES (1, '1', '{1}', 'a', 0); INSERT INTO named VALUES ('1', 0); INSERT INTO bag VALUES ('1', 'a', 0)`)
 	others := served{"numbers": "SELECT id, n FROM docs", "first_doc": "SELECT doc, n FROM docs WHERE id = 1", "bag_total": "SELECT sum(n) FROM bag",
-		"named_total": "SELECT sum(n) FROM named"}
+		"named_total": "SELECT sum(n) FROM named", "huge_ids": "SELECT id FROM huge"}
 	readers := served{"all_docs": "SELECT id, doc FROM docs", "lists": "SELECT id, cardinality(list) FROM docs", "notes": "SELECT sum(length(note)) FROM docs",
 		"bag_docs": "SELECT doc FROM bag", "bag_notes": "SELECT max(length(note)) FROM bag"}
 	key := "interval 'infinity'"
@@ -118,16 +118,19 @@ func TestValues_AnUnreadableOneFailsOnlyItsReaders(t *testing.T) {
 		r.run("INSERT INTO docs VALUES (2, %[1]s, ARRAY[%[1]s], %[2]s, 0); INSERT INTO bag VALUES (%[1]s, %[2]s, 0); INSERT INTO named VALUES (%[3]s, 0)", deep, long, key)
 	}
 	spoil()
-	r.run("INSERT INTO huge VALUES (1, repeat('x', 70 << 20))")
+	r.run("INSERT INTO huge VALUES (1, repeat('x', 70 << 20)); INSERT INTO vast VALUES (1, repeat('x', 260 << 20))")
 	r.serve()
-	r.run("SELECT holdfast.create_view('huge_notes', 'SELECT length(note) FROM huge', with_data => false)")
+	r.run(`SELECT holdfast.create_view('huge_notes', 'SELECT length(note) FROM huge', with_data => false),
+		holdfast.create_view('vast_notes', 'SELECT length(note) FROM vast', with_data => false)`)
 	r.declare(others)
 	for name, query := range readers {
 		r.run("SELECT holdfast.create_view('%s', $$%s$$, with_data => false)", name, query)
 	}
-	r.awaitView("huge_notes", "failed", "shorten or delete that row")
-	r.run("DELETE FROM huge")
+	r.awaitView("huge_notes", "failed", "at most 16 MiB")
+	r.awaitView("vast_notes", "failed", "shorten or delete that row")
 	r.readOwnWrites(others)
+	r.run("DELETE FROM huge; DELETE FROM vast")
+	r.awaitView("vast_notes", "current", "")
 	r.awaitView("huge_notes", "current", "")
 	for round, repair := range []string{
 		"DELETE FROM docs WHERE id = 2; DELETE FROM named WHERE k <> '1'; DELETE FROM bag WHERE doc <> '1'",

@@ -34,6 +34,8 @@ type Policy struct {
 	Probed, Prepares bool
 	// Heals is set if every gap counts as accepted, and Streams if the server may send large transactions before their commits.
 	Heals, Streams bool
+	// TakesWideRows is set if a query may return rows as large as the changes of the slot, because the consumer replaces long values.
+	TakesWideRows bool
 	// Prunes is set if the source's own publications must lose the tables that the job does not read.
 	Prunes bool
 	// Separate is set if the consumer gives each table a status of its own. The source may then have several copies of a table.

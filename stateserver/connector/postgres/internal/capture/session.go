@@ -51,6 +51,9 @@ func (c *Config) Dial(ctx context.Context, setUp ...string) (*Session, error) {
 	db, err := c.logIn(ctx, setUp, func(pc *pgconn.Config) {
 		pc.RuntimeParams["tcp_user_timeout"] = sendLimit
 		pc.DialFunc = gathering(pc.DialFunc, serverPacket, gatherBytes/2, rowsPause)
+		if c.TakesWideRows {
+			pc.MaxProtocolMessageBodyLen = max(pc.MaxProtocolMessageBodyLen, largestMessage())
+		}
 		if c.Separate { // such a source repeats its catalog queries whenever a view changes
 			pc.RuntimeParams["plan_cache_mode"] = "force_generic_plan"
 		}

@@ -28,12 +28,14 @@ const (
 	largestChange = 256 << 20
 )
 
+func largestMessage() int { return int(min(largestChange, debug.SetMemoryLimit(-1)/4)) }
+
 // DialReplication opens a connection that speaks the replication protocol.
 func (c *Config) DialReplication(ctx context.Context) (*pgconn.PgConn, error) {
 	db, err := c.logIn(ctx, []string{limitTimeout}, func(pc *pgconn.Config) {
 		pc.RuntimeParams["replication"] = "database"
 		pc.ValidateConnect = nil
-		pc.MaxProtocolMessageBodyLen = int(min(largestChange, debug.SetMemoryLimit(-1)/4))
+		pc.MaxProtocolMessageBodyLen = largestMessage()
 		pc.DialFunc = gathering(pc.DialFunc, 1, serverPacket, changesPause)
 	})
 	if pgquery.HasCode(err, pgquery.NoPrivilege) {

@@ -40,7 +40,7 @@ func (c *rules) choose() {
 	plan := c.Spec.SQL.GetSource()
 	c.Policy = capture.Policy{
 		Parameters: map[string]string{"IntervalStyle": "postgres"}, RowsMode: capture.ReadOnly,
-		Probed: true, Prepares: true, Heals: true, Streams: true, Prunes: true, Separate: plan.GetSeparate(),
+		Probed: true, Prepares: true, Heals: true, Streams: true, TakesWideRows: true, Prunes: true, Separate: plan.GetSeparate(),
 	}
 	c.choices = choices{
 		proxyRole: func(*capture.Table) string { return "" }, restAfter: never, triesLogin: true,
