@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/nodeexit"
 	"github.com/holdfast-io/holdfast/internal/tlsfiles"
 )
 
@@ -105,10 +106,9 @@ type Config struct {
 	// machine. By default Exit logs the reason and ends the process with status 70. If Exit returns, the node stays up but applies
 	// no more entries.
 	Exit func(reason string)
+	// exitDamaged takes the place of Exit for a damaged log entry. The default ends the process with status 65.
+	exitDamaged func(reason string)
 }
-
-// exitStatus is the status with which the default Config.Exit ends the process. It is EX_SOFTWARE of sysexits.h.
-const exitStatus = 70
 
 // DefaultConfig returns the defaults of every field that has one. The defaults are chosen so that a killed leader is replaced
 // within half a second at the median and two seconds at worst; DESIGN.md has the measurements.
@@ -155,13 +155,19 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.Versions, d.Versions)
 	setDefault(&c.Logger, d.Logger)
 	if c.Exit == nil {
-		logger := c.Logger
-		c.Exit = func(reason string) {
-			logger.Error("node must stop", "reason", reason)
-			os.Exit(exitStatus)
-		}
+		c.Exit, c.exitDamaged = exitWith(nodeexit.MustStop, c.Logger), exitWith(nodeexit.Damaged, c.Logger)
+	}
+	if c.exitDamaged == nil {
+		c.exitDamaged = c.Exit
 	}
 	return c
+}
+
+func exitWith(status int, logger *slog.Logger) func(reason string) {
+	return func(reason string) {
+		logger.Error("node must stop", "reason", reason)
+		os.Exit(status)
+	}
 }
 
 func setDefault[T comparable](field *T, value T) {

@@ -162,7 +162,13 @@ func newRaft(rc *raft.Config, fsm raft.FSM, logs raft.LogStore, stable raft.Stab
 }
 
 // `exit` calls Config.Exit once.
-func (n *Node) exit(reason string) { n.exitOnce.Do(func() { n.cfg.Exit(reason) }) }
+func (n *Node) exit(reason string) {
+	exit := n.cfg.Exit
+	if n.shell.damaged.Load() {
+		exit = n.cfg.exitDamaged
+	}
+	n.exitOnce.Do(func() { exit(reason) })
+}
 
 // Close stops the node gracefully. It refuses new proposals, hands leadership to another voter, settles open proposals, stops Raft,
 // and closes the files. A step that hangs for DrainTimeout calls Exit. Further calls return the same result.

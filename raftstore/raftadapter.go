@@ -26,7 +26,8 @@ type shell struct {
 	exit      func(reason string)
 	applied   appliedIndex
 	metrics   *metrics
-	halted    atomic.Bool
+	// `damaged` is set if a damaged entry is the reason for `halted`.
+	halted, damaged atomic.Bool
 	// saveVersion stores the cluster version on disk, and the field `version` is the value that was stored last. The field
 	// `unsupported` says why a snapshot of another version was refused. The field `refused` says why the newest snapshot was
 	// refused, for any reason.
@@ -71,6 +72,7 @@ func (s *shell) ApplyBatch(logs []*raft.Log) []any {
 		err = s.noteVersion()
 	}
 	if err != nil {
+		s.damaged.Store(errors.Is(err, ErrBadCommand))
 		s.halt(err.Error())
 	}
 	if s.halted.Load() {

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,7 +16,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/config/flags"
+	"github.com/holdfast-io/holdfast/internal/nodeexit"
 	"github.com/holdfast-io/holdfast/internal/version"
+	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
@@ -65,6 +68,9 @@ func mainWith(extend func(*Config) error) {
 	})
 	if err := cmd.ExecuteContext(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, filepath.Base(os.Args[0])+":", err)
+		if errors.Is(err, raftstore.ErrDataDirCorrupt) {
+			os.Exit(nodeexit.Damaged)
+		}
 		if *started {
 			os.Exit(exitFailure)
 		}

@@ -62,13 +62,13 @@ func (c *Cluster) load() error {
 	}
 	var f file
 	if err := json.Unmarshal(raw, &f); err != nil {
-		return fmt.Errorf("%s is damaged: %w", filepath.Join(c.dir, fileName), err)
+		return fmt.Errorf("%s is %w: %w", filepath.Join(c.dir, fileName), ErrDamaged, err)
 	}
 	if f.Version < 1 || f.Version > fileVersion {
 		return fmt.Errorf("%s has format version %d, but this program reads versions 1 to %d; use a newer holdfast", filepath.Join(c.dir, fileName), f.Version, fileVersion)
 	}
 	if err := f.check(); err != nil {
-		return fmt.Errorf("%s is damaged: %w", filepath.Join(c.dir, fileName), err)
+		return fmt.Errorf("%s is %w: %w", filepath.Join(c.dir, fileName), ErrDamaged, err)
 	}
 	for i := range f.Nodes {
 		f.Nodes[i].dir = c.dir

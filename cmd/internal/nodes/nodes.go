@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/bug"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/procs"
+	"github.com/holdfast-io/holdfast/internal/nodeexit"
 )
 
 // MaxNodes is the maximum size of a local cluster. It is limited by the port layout of --base-port.
@@ -174,6 +175,21 @@ func clientAddresses(nodes []Node) []string {
 
 // Running reports whether the node's most recent process is still running.
 func (n Node) Running() bool { return procs.Is(n.Pid, n.DataDir()) }
+
+// ErrDamaged means that the files of a cluster or of a node cannot be read.
+var ErrDamaged = errors.New("damaged")
+
+// HasDamagedNode reports whether a node that this process has started has ended because its data directory is damaged. Call it after Stop.
+func (c *Cluster) HasDamagedNode() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, child := range c.children {
+		if !child.Alive() && child.Exit().Code == nodeexit.Damaged {
+			return true
+		}
+	}
+	return false
+}
 
 // Kill ends one node with SIGKILL and returns the node, including its pid.
 func (c *Cluster) Kill(name string) (Node, error) {

@@ -3,6 +3,7 @@
 package sql
 
 import (
+	"bytes"
 	"errors"
 	"io/fs"
 	"os"
@@ -20,7 +21,7 @@ func flipBit(name string, content []byte) error {
 	return os.WriteFile(name, content, 0)
 }
 
-// Rule Q177. Each round damages some files of all checkpoints while `serve` is down.
+// Rule Q177. Each round damages some files of all checkpoints, or of the node, while `serve` is down.
 func TestDamage_ServedViewsAreRebuilt(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	t.Parallel()
@@ -68,6 +69,24 @@ func TestDamage_ServedViewsAreRebuilt(t *testing.T) {
 		t.Logf("%s: %d files", c.what, damaged)
 		serve = start()
 		keepsUp("after " + c.what)
+	}
+	for _, c := range []struct {
+		file   string
+		damage func(content []byte) []byte
+	}{
+		{"n1/raft.db", func(content []byte) []byte { return bytes.ReplaceAll(content, []byte("entries"), []byte("entrier")) }},
+		{"n1/raft.db", func(content []byte) []byte { return content[:len(content)/4] }},
+		{"n1/node.json", func([]byte) []byte { return nil }},
+		{"cluster.json", func([]byte) []byte { return nil }},
+	} {
+		serve.Kill()
+		names, _ := filepath.Glob(dir + "/.holdfast/*/" + c.file) // the pattern is valid
+		content, err := os.ReadFile(names[0])
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(names[0], c.damage(content), 0))
+		serve = start()
+		serve.says("the views are rebuilt")
+		keepsUp("after damage to " + c.file)
 	}
 	if got := db.Query(t, "SELECT count(*) FROM pg_replication_slots")[0]; got != "1" {
 		t.Errorf("the database has %s slots, want 1", got)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -38,8 +39,9 @@ type PrivateNode struct {
 // ErrPrivateNodeInUse means that another command is using the directory of a private node.
 var ErrPrivateNodeInUse = errors.New("another command is using the private node")
 
-// WithPrivateNode runs a private node while `use` runs, and directs the command's calls to that node.
-func (a *App) WithPrivateNode(ctx context.Context, p PrivateNode, use func(context.Context, *nodes.Cluster) error) error {
+// WithPrivateNode runs a private node while `use` runs, and directs the command's calls to that node. If the node's files are damaged, it
+// returns nodes.ErrDamaged.
+func (a *App) WithPrivateNode(ctx context.Context, p PrivateNode, use func(context.Context, *nodes.Cluster) error) (err error) {
 	if a.Addresses != "" {
 		return exit.Errorf(exit.Usage, "--local starts its own node, so it cannot be combined with --address")
 	}
@@ -59,7 +61,12 @@ func (a *App) WithPrivateNode(ctx context.Context, p PrivateNode, use func(conte
 	}
 	c, err := a.startLocal(ctx, binary, p)
 	if c != nil {
-		defer func() { _, _ = c.Stop(true) }() // the node dies with this process in any case, and has everything on disk
+		defer func() {
+			_, _ = c.Stop(true) // the node dies with this process in any case, and has everything on disk
+			if err != nil && c.HasDamagedNode() {
+				err = fmt.Errorf("%s is %w: %w", p.Dir, nodes.ErrDamaged, err)
+			}
+		}()
 	}
 	if err != nil {
 		return err
@@ -165,12 +172,13 @@ func (a *App) startLocal(ctx context.Context, binary string, p PrivateNode) (*no
 // layOutLocal creates or opens the directory of a private node. The node is not running when layOutLocal returns.
 func layOutLocal(p PrivateNode) (c *nodes.Cluster, err error) {
 	if earlier, missing := nodes.Open(p.Dir); missing == nil {
-		if _, err = earlier.Stop(true); err == nil && p.Fresh {
-			err = os.RemoveAll(p.Dir)
-		}
-		if err != nil {
-			return nil, err
-		}
+		_, err = earlier.Stop(true)
+	}
+	if err == nil && p.Fresh {
+		err = os.RemoveAll(p.Dir)
+	}
+	if err != nil {
+		return nil, err
 	}
 	if c, err = nodes.Create(p.Dir, 1, 0, ""); err != nil {
 		return nil, err

@@ -33,6 +33,8 @@ type command struct {
 	// `private` is the node of --local. leavesNothing is set while it has nothing to continue or to clean up.
 	private       *nodes.Cluster
 	leavesNothing bool
+	// isDamaged is set if the private node must start without its files.
+	isDamaged bool
 }
 
 // Command returns `holdfast sql`.

@@ -69,7 +69,7 @@ func (c *command) onPrivateNode(ctx context.Context, dir string, r *holdfastv1.S
 func (c *command) withPrivateNode(ctx context.Context, dir, cache string, use func(context.Context) error) error {
 	_, err := os.Stat(dir)
 	c.leavesNothing = err != nil
-	node := core.PrivateNode{Dir: dir, DataRoots: c.dataRoots, Metrics: c.metrics, Quiet: true, Unneeded: func() bool { return c.leavesNothing }}
+	node := core.PrivateNode{Dir: dir, Fresh: c.isDamaged, DataRoots: c.dataRoots, Metrics: c.metrics, Quiet: true, Unneeded: func() bool { return c.leavesNothing }}
 	node.Flags = cacheFlags(cache)
 	return c.WithPrivateNode(ctx, node, func(ctx context.Context, private *nodes.Cluster) error {
 		c.private = private

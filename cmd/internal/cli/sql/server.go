@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/readiness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -28,6 +29,8 @@ const (
 	firstRevival, lastRevival = 10 * time.Second, 5 * time.Minute
 	// silenceLimit is how long the private node may give no answer. The command then ends, so that its supervisor restarts both.
 	silenceLimit = 5 * time.Minute
+	// mostRebuilds is how often the command replaces a damaged node. More damage points to a broken disk.
+	mostRebuilds = 3
 )
 
 // server runs a served job on a private node.
@@ -48,8 +51,15 @@ func (s *server) serve(ctx context.Context) error {
 	}
 	defer probe.Close()
 	dir := core.PrivateDir("sql-" + s.name)
-	for {
+	for rebuilds := 0; ; {
 		err := s.withPrivateNode(ctx, dir, servedCache, s.runJob)
+		s.isDamaged = errors.Is(err, nodes.ErrDamaged) && rebuilds < mostRebuilds
+		if s.isDamaged {
+			s.say("%v", err)
+			s.say("the damaged state is deleted, and the views are rebuilt from the database")
+			rebuilds++
+			continue
+		}
 		if errors.Is(err, core.ErrPrivateNodeInUse) {
 			s.healthy.Store(true)
 			s.say("another command is using %s; this one waits as a standby", dir)
