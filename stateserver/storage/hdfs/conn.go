@@ -18,7 +18,9 @@ const (
 	nextTimeout = 2 * time.Second
 )
 
-func dial(connect, timeout time.Duration) func(ctx context.Context, network, addr string) (net.Conn, error) {
+type dialer = func(ctx context.Context, network, addr string) (net.Conn, error)
+
+func dial(connect, timeout time.Duration) dialer {
 	return func(ctx context.Context, network, addr string) (net.Conn, error) {
 		c, err := (&net.Dialer{Timeout: connect}).DialContext(ctx, network, addr)
 		if err != nil {

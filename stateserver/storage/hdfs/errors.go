@@ -20,6 +20,11 @@ func (t *tree) wrap(op, name string, err error) error {
 }
 
 func (t *tree) error(op, name string, err error) *storage.Error {
+	if silent, ok := errors.AsType[*silentNodes](err); ok {
+		e := t.error(op, name, silent.cause)
+		e.Err = fmt.Errorf("%s (%w)", silent.Error(), e.Err)
+		return e
+	}
 	e := &storage.Error{Op: op, URL: storage.JoinURL(t.url, name), Kind: storage.OSKind(err), Err: err}
 	var pe *fs.PathError
 	if errors.As(err, &pe) {

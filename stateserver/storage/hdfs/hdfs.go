@@ -37,13 +37,15 @@ func (s Scheme) Open(_ context.Context, root, dir storage.Location) (storage.Sto
 	if err != nil {
 		return nil, &storage.Error{Op: "open", URL: dir.String(), Kind: storage.ErrRejected, Err: err}
 	}
+	nodes := newDataNodes(options.UseDatanodeHostname)
+	options.NamenodeDialFunc = nodes.watching(options.NamenodeDialFunc)
 	client, err := hdfs.NewClient(options)
 	if err != nil {
 		return nil, &storage.Error{
 			Op: "open", URL: dir.String(), Kind: storage.ErrUnavailable, Err: err, Remedy: "check that the name node is running and that the address is right",
 		}
 	}
-	st := &tree{client: client, url: dir.String(), dir: dir.Path + "/"}
+	st := &tree{client: client, nodes: nodes, url: dir.String(), dir: dir.Path + "/"}
 	err = st.prepare(options, conf)
 	if err == nil {
 		err = st.checkRoot(root, dir)
@@ -113,6 +115,7 @@ func (s Scheme) user() (string, error) {
 // `tree` is the storage for one HDFS directory.
 type tree struct {
 	client *hdfs.Client
+	nodes  *dataNodes
 	url    string
 	dir    string // with a slash at its end
 

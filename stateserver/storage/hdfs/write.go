@@ -59,7 +59,7 @@ func (w *writer) Write(p []byte) (int, error) {
 		return 0, w.t.wrap("write", w.name, err)
 	}
 	n, err := w.file.Write(p)
-	return n, w.t.wrap("write", w.name, err)
+	return n, w.t.wrap("write", w.name, w.t.nodes.blame(w.ctx, w.temp, err))
 }
 
 // Commit closes the temporary file and renames it.
@@ -68,9 +68,10 @@ func (w *writer) Commit() error {
 		return w.t.wrap("commit", w.name, os.ErrClosed)
 	}
 	w.done = true
+	defer w.t.nodes.assign(w.temp, nil)
 	err := w.ctx.Err()
 	if err == nil {
-		err = errors.Join(w.close(), w.ctx.Err()) // if the context ended during the close, another writer may have written the file
+		err = errors.Join(w.t.nodes.blame(w.ctx, w.temp, w.close()), w.ctx.Err()) // if the context ended during the close, another writer may have written the file
 	}
 	if err == nil {
 		err = w.t.client.Rename(w.temp, w.dest)
@@ -103,6 +104,7 @@ func (w *writer) Abort() error {
 		return nil
 	}
 	w.done = true
+	w.t.nodes.assign(w.temp, nil)
 	_ = w.file.Close() // frees the connections; the file is deleted either way
 	err := w.t.client.Remove(w.temp)
 	if errors.Is(err, fs.ErrNotExist) {
