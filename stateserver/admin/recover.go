@@ -4,21 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strconv"
-	"strings"
-	"sync"
 	"time"
+
+	"golang.org/x/sync/errgroup"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
-	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
-
-// searchLimit is how long the directories of jobs are searched for newer checkpoints.
-const searchLimit = 20 * time.Second
 
 // RecoverCluster implements holdfastv1.ClusterService. See "Recovery from a lost majority" in raftstore/DESIGN.md.
 func (c *clusterService) RecoverCluster(ctx context.Context, r *holdfastv1.RecoverClusterRequest) (*holdfastv1.RecoverClusterResponse, error) {
@@ -36,14 +32,17 @@ func (c *clusterService) RecoverCluster(ctx context.Context, r *holdfastv1.Recov
 		Lost: describeVoters(s.Lost, s.State.View), Answering: describeVoters(s.Answering, s.State.View),
 		Confirmation: fmt.Sprintf("%s/%d/%d", node.ID(), s.Term, s.Index),
 	}
-	switch r.Confirmation {
-	case "":
-		out.Jobs = c.recoveredJobs(ctx, s)
-		return out, nil
-	case out.Confirmation:
-	default:
+	if r.Confirmation != "" && r.Confirmation != out.Confirmation {
 		return nil, failure.Status(refuse(holdfastv1.ErrorReason_ERROR_REASON_QUORUM_AT_RISK, node.ID(),
 			"nothing was recovered: the confirmation is for another node, or the log has changed since; look again at what would be lost"))
+	}
+	jobs, err := c.recoveredJobs(ctx, s)
+	if err != nil {
+		return nil, err
+	}
+	if r.Confirmation == "" {
+		out.Jobs = jobs
+		return out, nil
 	}
 	if err := node.BeginRecovery(ctx); err != nil {
 		return nil, recoveryError(err, node.ID())
@@ -74,16 +73,18 @@ func describeVoters(voters []raftstore.Member, view *coordinator.View) (out []*h
 	return out
 }
 
-// recoveredJobs says how each job would continue. It changes s.State.
-func (c *clusterService) recoveredJobs(ctx context.Context, s raftstore.Survival) (jobs []*holdfastv1.RecoveredJob) {
-	ctx, cancel := context.WithTimeout(ctx, searchLimit)
-	defer cancel()
+// recoveredJobs says how each job would continue. It fails if the checkpoints of a job advance. It changes s.State.
+func (c *clusterService) recoveredJobs(ctx context.Context, s raftstore.Survival) (jobs []*holdfastv1.RecoveredJob, _ error) {
+	gaps := map[string]time.Duration{}
+	for _, j := range s.State.JobRecords() {
+		gaps[j.JobId] = longestGap(j)
+	}
 	s.State.Refound(s.Index + 1)
 	directories := map[string]coordinator.JobDirectory{}
 	for _, d := range s.State.JobDirectories() {
 		directories[d.JobID] = d
 	}
-	var wg sync.WaitGroup
+	looks, looking := errgroup.WithContext(ctx)
 	for _, summary := range s.State.Summaries() {
 		if coordinator.Ended(summary.Status) {
 			continue
@@ -100,34 +101,11 @@ func (c *clusterService) recoveredJobs(ctx context.Context, s raftstore.Survival
 		}
 		jobs = append(jobs, job)
 		if d, ok := directories[j.JobId]; ok && c.s.cfg.Storages != nil {
-			wg.Go(func() {
-				var err error
-				if job.NewerCheckpoint, err = c.newerCheckpoint(ctx, d, job.CheckpointId); err != nil {
-					job.StorageError = strings.ToValidUTF8(err.Error(), "?")
-				}
-			})
+			looks.Go(func() error { return c.watchCheckpoints(looking, d, job, gaps[j.JobId]) })
 		}
 	}
-	wg.Wait()
-	return jobs
-}
-
-// newerCheckpoint returns the URL of the newest complete checkpoint in a job's directory if its id is above `known`, and otherwise "".
-func (c *clusterService) newerCheckpoint(ctx context.Context, d coordinator.JobDirectory, known uint64) (url string, err error) {
-	dir, err := c.s.cfg.Storages.Open(ctx, storage.JoinURL(d.Directory, d.DirectoryID))
-	if err != nil {
-		return "", err
+	if err := looks.Wait(); err != nil {
+		return nil, err
 	}
-	defer dir.Close()
-	for file, err := range dir.List(ctx, "") {
-		if err != nil {
-			return "", err
-		}
-		name, isManifest := strings.CutSuffix(file.Name, "/"+storage.MetadataName)
-		id, err := strconv.ParseUint(strings.TrimPrefix(name, "chk-"), 10, 64)
-		if isManifest && err == nil && id > known {
-			known, url = id, storage.JoinURL(dir.URL(), name)
-		}
-	}
-	return url, nil
+	return jobs, status.FromContextError(ctx.Err()).Err()
 }

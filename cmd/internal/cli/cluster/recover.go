@@ -35,7 +35,8 @@ func (a *Commands) clusterRecoverCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "recover", Short: "Continue on a survivor after a majority is lost", Args: core.Exactly(),
 		Long: `Use this only if a majority of the nodes cannot come back with their disks. The command
-refuses while a majority works. At least one surviving node must be running.
+refuses while a majority answers, or writes checkpoints; it waits a few seconds to see that.
+At least one surviving node must be running.
 
 The command chooses the survivor with the newest log, shows what may be lost, and asks for
 confirmation. Without a terminal it changes nothing, unless --yes is given. The survivor then
