@@ -36,51 +36,17 @@ func TestClockAhead_SuspendsNoJobEarly(t *testing.T) {
 	scenario.ClockAhead(t, c, func() { ahead.Store(int64(time.Hour)) })
 }
 
-// hungStores hang the log store of a node when they are told to.
-type hungStores struct {
-	mu     sync.Mutex
-	hung   map[int]chan struct{}
-	gaveUp map[int]string
-}
-
-func (h *hungStores) tune(n harness.Node, cfg *daemon.Config) {
-	cfg.Raft.LogStoreDeadline = 500 * time.Millisecond
-	cfg.Raft.StoreHook = func(op string) {
-		h.mu.Lock()
-		hung := h.hung[n.Index]
-		h.mu.Unlock()
-		if op == "StoreLogs" && hung != nil {
-			<-hung
-		}
-	}
-	cfg.Raft.Exit = func(reason string) {
-		h.mu.Lock()
-		defer h.mu.Unlock()
-		h.gaveUp[n.Index] = reason
-	}
-}
-
-func (h *hungStores) hang(node int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.gaveUp[node] = ""
-	h.hung[node] = make(chan struct{})
-}
-
-func (h *hungStores) release(node int) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	close(h.hung[node])
-	delete(h.hung, node)
-}
-
-func (h *hungStores) why(node int) string {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	return h.gaveUp[node]
-}
-
 func TestHungDisk_AnotherOneLeads(t *testing.T) {
-	h := &hungStores{hung: map[int]chan struct{}{}, gaveUp: map[int]string{}}
-	scenario.HungStore(t, harness.InProcess(t, harness.Options{Tune: h.tune}), h.hang, h.release, h.why)
+	const node = 1
+	var disk sync.RWMutex
+	c := harness.InProcess(t, harness.Options{Tune: func(n harness.Node, cfg *daemon.Config) {
+		cfg.Raft.LogStoreDeadline = 500 * time.Millisecond
+		cfg.Raft.StoreHook = func(op string) {
+			if n.Index == node && op == "StoreLogs" {
+				disk.RLock()
+				defer disk.RUnlock()
+			}
+		}
+	}})
+	scenario.HungDisk(t, c, node, disk.Lock, disk.Unlock)
 }

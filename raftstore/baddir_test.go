@@ -289,8 +289,7 @@ func survives(path string, cfg Config) bool {
 // What ends a running node is told, and not a panic of the library.
 func TestLogStore_UnreadableEntryEndsTheNode(t *testing.T) {
 	reason := ""
-	s := &logStore{disk: unreadable{}, fail: func(r string) { reason = r }, dog: newWatchdog(patience, func(string) {})}
-	defer s.dog.close()
+	s := &logStore{disk: unreadable{}, fail: func(r string) { reason = r }}
 	if err := s.GetLog(7, &raft.Log{}); err == nil || reason != "entry 7 of the log cannot be read: msgpack decode error: "+newMember {
 		t.Errorf("%v, %q", err, reason)
 	}

@@ -45,7 +45,7 @@ func TestPipeline_CommitIsBoundByTheMessage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := newPipeline(p, repeatAppends, &lull{})
+	w := newPipeline(p, repeatAppends, &lull{}, &silence{})
 	defer func() { _ = w.Close() }()
 	if _, err := w.AppendEntries(&raft.AppendEntriesRequest{PrevLogEntry: 10, LeaderCommitIndex: 20}, &raft.AppendEntriesResponse{}); err != nil {
 		t.Fatal(err)

@@ -65,8 +65,8 @@ type Config struct {
 	// CommitTimeout is how soon followers learn of a commit when nothing new is
 	// proposed.
 	CommitTimeout time.Duration
-	// LogStoreDeadline limits the duration of one log store operation. If an operation takes longer, the node calls Exit, because a
-	// leader whose disk hangs must not keep leading.
+	// LogStoreDeadline is how long one log store operation may take. If it takes longer, the node falls silent until it returns,
+	// because a leader whose disk stalls must not keep leading.
 	LogStoreDeadline time.Duration
 	// PeerTimeout bounds dialing, the handshake and one message to a peer.
 	PeerTimeout time.Duration
@@ -102,7 +102,7 @@ type Config struct {
 	Metrics prometheus.Registerer
 	// Logger receives everything this node logs. By default, log output is discarded.
 	Logger *slog.Logger
-	// Exit is called, at most once, when the node must stop: for a hung disk, a failed checksum, or a broken invariant of the state
+	// Exit is called, at most once, when the node must stop: for a failed write, a failed checksum, or a broken invariant of the state
 	// machine. By default Exit logs the reason and ends the process with status 70. If Exit returns, the node stays up but applies
 	// no more entries.
 	Exit func(reason string)
@@ -119,7 +119,7 @@ func DefaultConfig() Config {
 		ElectionTimeout:   300 * time.Millisecond,
 		LeaderLease:       300 * time.Millisecond,
 		CommitTimeout:     5 * time.Millisecond,
-		LogStoreDeadline:  5 * time.Second,
+		LogStoreDeadline:  3 * time.Second,
 		PeerTimeout:       2 * time.Second,
 		DrainTimeout:      10 * time.Second,
 		SnapshotThreshold: 8192,

@@ -8,14 +8,18 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Leader returns the leader known to this node. The answer may be out of date by one election.
+// Leader returns the leader known to this node. The answer may be out of date by one election. A node that is silent because
+// its disk stalls knows no leader.
 func (n *Node) Leader() (id, address string, ok bool) {
+	if n.silence.lasts() {
+		return "", "", false
+	}
 	addr, lid := n.raft.LeaderWithID()
 	return string(lid), string(addr), lid != ""
 }
 
 // IsLeader reports whether this node believes that it is the leader. Only [Node.Barrier] proves leadership.
-func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader }
+func (n *Node) IsLeader() bool { return n.raft.State() == raft.Leader && !n.silence.lasts() }
 
 // Term returns the current Raft term of this node.
 func (n *Node) Term() uint64 { return n.raft.CurrentTerm() }

@@ -21,15 +21,15 @@ type diskStore interface {
 	Close() error
 }
 
-// logStore wraps a diskStore, and stops the node if an operation does not return in time or a write fails. Raft itself would keep
-// leading with a hung disk (hashicorp/raft issue 503), and after a failed fsync nobody knows what is on the disk.
+// logStore wraps a diskStore. It shows its operations to a watchdog, and stops the node if a write fails, because after a failed fsync
+// nobody knows what is on the disk.
 type logStore struct {
 	// `opened` describes the file that was at `path` when the store was opened.
 	path   string
 	opened fs.FileInfo
 
 	disk diskStore
-	dog  *watchdog
+	dog  watchdog
 	hook func(op string)
 	// metrics may be nil.
 	metrics *metrics
@@ -66,11 +66,7 @@ func openLogStore(path string, cfg Config, fail func(reason string)) (*logStore,
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("raftstore: open log store: %w", err), disk.Close())
 	}
-	s := &logStore{disk: disk, hook: cfg.StoreHook, fail: fail, path: path, opened: opened}
-	s.dog = newWatchdog(cfg.LogStoreDeadline, func(op string) {
-		fail(fmt.Sprintf("log store operation %s has not returned for %v: the disk hangs", op, cfg.LogStoreDeadline))
-	})
-	return s, nil
+	return &logStore{disk: disk, hook: cfg.StoreHook, fail: fail, path: path, opened: opened}, nil
 }
 
 // openBolt opens the bbolt store. It turns the library's panic about out-of-order keys into an error.
@@ -85,7 +81,7 @@ func openBolt(o raftboltdb.Options) (disk *raftboltdb.BoltStore, err error) {
 
 // `watch` runs one operation under the watchdog.
 func (s *logStore) watch(op string, f func() error) error {
-	token := s.dog.begin(op)
+	token := s.dog.begin()
 	defer s.dog.end(token)
 	if s.hook != nil {
 		s.hook(op)
@@ -220,10 +216,7 @@ func (s *logStore) GetUint64(key []byte) (value uint64, err error) {
 	return value, err
 }
 
-func (s *logStore) close() error {
-	s.dog.close()
-	return s.disk.Close()
-}
+func (s *logStore) close() error { return s.disk.Close() }
 
 // stampKey is the key under which the log store records the node id, so that one node's store cannot be mistaken for another's.
 var stampKey = []byte("holdfast/node-id")

@@ -12,28 +12,28 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // A process that was stopped and goes on has a clock that jumped, not a hung
 // disk: only ticks count.
 func TestWatchdog_CountsTicks(t *testing.T) {
-	w := newWatchdog(time.Hour, func(op string) { t.Errorf("expired: %s", op) })
-	defer w.close()
-	done := w.begin("done")
-	slow := w.begin("slow")
+	var w watchdog
+	done := w.begin()
+	slow := w.begin()
 	w.end(done)
 	for i := range watchdogTicks {
-		if op := w.tick(); op != "" {
-			t.Fatalf("tick %d: %s expired", i, op)
+		if w.tick() {
+			t.Fatalf("tick %d: an operation has stalled", i)
 		}
 	}
-	if op := w.tick(); op != "slow" {
-		t.Fatalf("expired: %q", op)
+	if !w.tick() {
+		t.Fatal("the slow operation has not stalled")
 	}
 	w.end(slow)
-	if op := w.tick(); op != "" {
-		t.Fatalf("expired after its end: %s", op)
+	if w.tick() {
+		t.Fatal("the stall outlasts the operation")
 	}
 }
 
@@ -190,4 +190,12 @@ func TestHclog_Levels(t *testing.T) {
 	if _, err := io.WriteString(log.StandardWriter(nil), "line\n"); err != nil {
 		t.Error(err)
 	}
+}
+
+func TestWatchdog_SeesAMessageThatBlocks(t *testing.T) {
+	var w watchdog
+	read, write := io.Pipe()
+	defer read.Close()
+	go slog.New(watchedHandler{slog.NewTextHandler(write, nil), &w}).With("component", "raft").Warn("nobody reads this")
+	await.Until(t, await.Patience(), "the stall", w.tick)
 }

@@ -31,7 +31,7 @@ func inBubble(f func()) (returned func() bool) {
 // toldPipeline returns a pipeline whose follower has been sent a log that ends at the index 7, and has not answered yet.
 // Its function repeats that append as the library does.
 func toldPipeline(t *testing.T, commit uint64) (*pipeline, func()) {
-	p := newPipeline(newHandoff(), repeatAppends, &lull{})
+	p := newPipeline(newHandoff(), repeatAppends, &lull{}, &silence{})
 	t.Cleanup(func() { _ = p.Close() })
 	tell := func() {
 		_, _ = p.AppendEntries(&raft.AppendEntriesRequest{PrevLogEntry: 7, LeaderCommitIndex: commit}, nil)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -194,7 +195,7 @@ func (n *Node) TransferLeadership(ctx context.Context, toID string) error {
 		f = n.raft.LeadershipTransferToServer(to.ID, to.Address)
 	}
 	result := make(chan error, 1)
-	go func() { result <- n.finishTransfer(f, start) }()
+	go func() { result <- n.finishTransfer(sharedFuture(sync.OnceValue(f.Error)), start) }()
 	select {
 	case err := <-result:
 		return err
@@ -230,19 +231,37 @@ func (n *Node) CheckSuccessor(ctx context.Context, id string) error {
 // finishTransfer waits for the end of a transfer, even if the caller does not, and makes sure that a failed transfer does not keep
 // blocking writes.
 func (n *Node) finishTransfer(f raft.Future, start time.Time) error {
+	for {
+		stalls, stalled := n.stalls.Load(), n.Stalled()
+		hangs, err := n.awaitTransfer(f, start)
+		if !hangs {
+			return err
+		}
+		if !stalled && n.stalls.Load() == stalls {
+			n.exit(fmt.Sprintf("transfer of leadership has hung for %v: %v", n.cfg.DrainTimeout, err))
+			return err
+		}
+		start = time.Now() // the transfer has waited for the disk
+	}
+}
+
+// awaitTransfer waits for a transfer until DrainTimeout after `start`, and reports whether the transfer still blocks writes.
+func (n *Node) awaitTransfer(f raft.Future, start time.Time) (hangs bool, err error) {
 	ctx, cancel := context.WithDeadline(context.Background(), start.Add(n.cfg.DrainTimeout))
 	defer cancel()
-	err := n.await(ctx, "transfer of leadership", func() raft.Future { return f })
-	hangs := errors.Is(err, ErrTimeout)
+	err = n.await(ctx, "transfer of leadership", func() raft.Future { return f })
+	hangs = errors.Is(err, ErrTimeout)
 	if err != nil && !hangs && !errors.Is(err, ErrShutdown) {
-		hangs = n.refusesWrites(ctx)
-		err = fmt.Errorf("%w: transfer of leadership: %w", ErrAborted, err)
+		return n.refusesWrites(ctx), fmt.Errorf("%w: transfer of leadership: %w", ErrAborted, err)
 	}
-	if hangs {
-		n.exit(fmt.Sprintf("transfer of leadership has hung for %v: %v", n.cfg.DrainTimeout, err))
-	}
-	return err
+	return hangs, err
 }
+
+// sharedFuture is the Error method of a future, made safe for concurrent calls.
+type sharedFuture func() error
+
+// Error implements raft.Future.
+func (f sharedFuture) Error() error { return f() }
 
 // refusesWrites reports whether a leadership transfer keeps this leader refusing new entries until ctx ends.
 func (n *Node) refusesWrites(ctx context.Context) bool {

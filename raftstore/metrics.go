@@ -49,7 +49,7 @@ func newMetrics() *metrics {
 			Help: "Time from handing a proposal to Raft until it is committed and applied, on the leader."}),
 		logWriteSeconds: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "holdfast_raft_log_write_seconds", Buckets: latencyBuckets(),
-			Help: "Time of one write of entries to the log on disk, including fsync. Limited by raft.log-store-deadline."}),
+			Help: "Time of one write of entries to the log on disk, including fsync. Beyond raft.log-store-deadline, the node falls silent."}),
 		logEntries: prometheus.NewCounter(prometheus.CounterOpts{
 			Name: "holdfast_raft_log_entries_written_total", Help: "Log entries written to disk."}),
 		logBytes: prometheus.NewCounter(prometheus.CounterOpts{

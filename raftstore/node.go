@@ -30,9 +30,14 @@ type Node struct {
 	proposals *proposer
 	changes   broadcast
 	lull      lull
+	silence   silence
 	metrics   *metrics
 	// `copies` maps the id of a member to the address of a second process with that id.
 	copies sync.Map
+
+	// `stalls` counts the times at which `stalled` was set.
+	stalled atomic.Bool
+	stalls  atomic.Uint64
 
 	barrierTerm atomic.Uint64 // term in which a barrier was applied
 	exitOnce    sync.Once
@@ -124,8 +129,10 @@ func (n *Node) startRaft() error {
 	if err != nil {
 		return fmt.Errorf("raftstore: open snapshots in %s: %w", n.dir.file(snapshotsDir), err)
 	}
-	n.snaps, n.transport = snaps, newTransport(n.port, n.cfg, &n.lull)
-	rc := n.cfg.raftConfig(n.ID())
+	n.snaps, n.transport = snaps, newTransport(n.port, n.cfg, &n.lull, &n.silence)
+	watched := n.cfg
+	watched.Logger = slog.New(watchedHandler{n.cfg.Logger.Handler(), &n.store.dog})
+	rc := watched.raftConfig(n.ID())
 	if err := n.ensureBootstrap(rc, snaps); err != nil {
 		return fmt.Errorf("raftstore: bootstrap: %w", err)
 	}
@@ -141,6 +148,7 @@ func (n *Node) startRaft() error {
 		n.metrics.sawLeader(leader)
 	})
 	go n.watchLeader()
+	go n.watchDisk()
 	go n.followAddresses()
 	n.proposals = newProposer(n.cfg, n.metrics, func(data []byte) raft.ApplyFuture { return n.raft.Apply(data, 0) })
 	return nil

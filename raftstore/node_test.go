@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/await"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -280,7 +281,7 @@ func TestNode_DamagedEntryHalts(t *testing.T) {
 	}
 }
 
-func TestNode_HungDiskExits(t *testing.T) {
+func TestNode_TheOnlyVoterWaitsForItsDisk(t *testing.T) {
 	cfg := testConfig(t)
 	cfg.LogStoreDeadline = 100 * time.Millisecond
 	release := make(chan struct{})
@@ -299,11 +300,12 @@ func TestNode_HungDiskExits(t *testing.T) {
 	waitLeader(t, tn)
 	close(hang)
 	f := tn.Propose(t.Context(), toyAppend, []byte("a"))
-	if reason := tn.mustExit(); !strings.Contains(reason, "StoreLogs") {
-		t.Errorf("reason %q", reason)
+	await.Until(t, await.Patience(), "the stall", tn.Stalled)
+	if !tn.IsLeader() {
+		t.Error("the only voter has stopped leading")
 	}
 	close(release)
-	if _, _, err := f.Wait(t.Context()); err != nil && Outcome(err) != Unknown {
+	if _, _, err := f.Wait(t.Context()); err != nil {
 		t.Errorf("Wait: %v", err)
 	}
 }

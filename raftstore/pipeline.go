@@ -30,6 +30,7 @@ type pipeline struct {
 	sent             time.Time
 	repeat           time.Duration
 	lull             *lull
+	silence          *silence
 	// `unread` counts the appends whose answers the library has not read yet. An answer may end the pipeline, and a replicator that
 	// sleeps would not notice.
 	unread  atomic.Int64
@@ -38,8 +39,8 @@ type pipeline struct {
 	once    sync.Once
 }
 
-func newPipeline(inner raft.AppendPipeline, repeat time.Duration, lull *lull) *pipeline {
-	p := &pipeline{AppendPipeline: inner, repeat: repeat, lull: lull, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
+func newPipeline(inner raft.AppendPipeline, repeat time.Duration, lull *lull, silence *silence) *pipeline {
+	p := &pipeline{AppendPipeline: inner, repeat: repeat, lull: lull, silence: silence, answers: make(chan raft.AppendFuture), closed: make(chan struct{})}
 	go p.forward()
 	return p
 }
@@ -72,6 +73,7 @@ const repeatAppends, repeatInLull = 100 * time.Millisecond, time.Second
 // AppendEntries implements raft.AppendPipeline. A dropped append has no future and no answer. That is safe because the library only
 // looks at answers, and relies on heartbeats, not on appends, for contact with the follower.
 func (p *pipeline) AppendEntries(args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	p.silence.wait()
 	boundEntries(args)
 	boundCommit(args)
 	last, now := args.PrevLogEntry+uint64(len(args.Entries)), time.Now()

@@ -61,7 +61,7 @@ func (h *handoff) Close() error {
 // A sender is never held up by answers that nobody reads (hashicorp/raft issue
 // 612), and those that are read come in their order.
 func TestPipeline_SendsWithoutAReader(t *testing.T) {
-	p := newPipeline(newHandoff(), repeatAppends, &lull{})
+	p := newPipeline(newHandoff(), repeatAppends, &lull{}, &silence{})
 	const sends = 100
 	done := make(chan error, 1)
 	go func() {
@@ -90,7 +90,7 @@ func TestPipeline_SendsWithoutAReader(t *testing.T) {
 // A follower is told of entries and of what is committed at once, and what it knows once in a
 // while.
 func TestPipeline_LeavesOutWhatIsKnown(t *testing.T) {
-	p := newPipeline(newHandoff(), repeatAppends, &lull{})
+	p := newPipeline(newHandoff(), repeatAppends, &lull{}, &silence{})
 	defer func() { _ = p.Close() }()
 	tell := func(previous, commit uint64, entries int) (sent bool) {
 		t.Helper()

@@ -49,7 +49,7 @@ func (s dialOnly) Close() error {
 	return nil
 }
 
-// `transport` wraps Raft's network transport, and changes its behavior in eight ways.
+// `transport` wraps Raft's network transport, and changes its behavior in nine ways.
 //
 // The transport drops the heartbeat handler. The library would call that handler concurrently with the main loop, so the term could
 // change while entries are written (hashicorp/raft issue 695). Heartbeats wait for disk writes instead.
@@ -67,6 +67,8 @@ func (s dialOnly) Close() error {
 //
 // It sends agents few heartbeats, and voters fewer while the cluster is at rest; see skipBeat and holdBeat.
 //
+// It holds back a leader's messages while the disk stalls; see watchDisk.
+//
 // It uses a separate transport for each member, because the library never releases the connections and buffers of a member that is
 // gone.
 type transport struct {
@@ -79,6 +81,7 @@ type transport struct {
 	// `resting` is the time between two heartbeats to a voter while the cluster is at rest; see restingBeat.
 	resting time.Duration
 	lull    *lull
+	silence *silence
 	// `epoch` is the time from which holdBeat counts its intervals.
 	epoch time.Time
 
@@ -97,9 +100,9 @@ var (
 // heartbeats, one for replication, one for votes.
 const maxPooledConns = 3
 
-func newTransport(port *peerPort, cfg Config, lull *lull) *transport {
+func newTransport(port *peerPort, cfg Config, lull *lull, silence *silence) *transport {
 	t := &transport{
-		port: port, acks: newAckClock(), quiet: agentBeat * cfg.HeartbeatTimeout, resting: restingBeat(cfg), lull: lull, epoch: time.Now(),
+		port: port, acks: newAckClock(), quiet: agentBeat * cfg.HeartbeatTimeout, resting: restingBeat(cfg), lull: lull, silence: silence, epoch: time.Now(),
 		out: map[raft.ServerID]*raft.NetworkTransport{}, beaten: map[raft.ServerID]time.Time{},
 		open: func(stream raft.StreamLayer) *raft.NetworkTransport {
 			return raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
@@ -222,7 +225,7 @@ func (t *transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 	if t.port.book.isAgent(string(id)) {
 		repeat = t.quiet
 	}
-	return newPipeline(p, repeat, t.lull), nil
+	return newPipeline(p, repeat, t.lull, t.silence), nil
 }
 
 // boundCommit limits a message's commit index to the last entry that the message proves to match (the Raft paper, figure 2: the
@@ -258,6 +261,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, a
 	if isHeartbeat(args) && !t.port.book.isAgent(string(id)) {
 		t.holdBeat(id)
 	}
+	t.silence.wait()
 	sent := time.Now()
 	boundEntries(args)
 	boundCommit(args)
@@ -282,6 +286,7 @@ func (t *transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 
 // InstallSnapshot implements raft.Transport.
 func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, args *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse, data io.Reader) error {
+	t.silence.wait()
 	return t.to(id).InstallSnapshot(id, joinTarget(id, target), args, resp, data)
 }
 

@@ -131,7 +131,7 @@ func TestProcess_PartitionsWithABridge(t *testing.T) {
 
 func TestProcess_HungDisk(t *testing.T) {
 	disk := harness.HangingDisk(t)
-	scenario.HungDisk(t, cluster(t, harness.Options{DataDirs: map[int]string{1: disk.Dir()}}), 1, disk)
+	scenario.HungDisk(t, cluster(t, harness.Options{DataDirs: map[int]string{1: disk.Dir()}}), 1, disk.Hang, disk.Unhang)
 }
 
 func TestProcess_FullDisk(t *testing.T) {

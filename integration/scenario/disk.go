@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
@@ -24,30 +25,27 @@ func lead(t *testing.T, c *harness.Cluster, node int) harness.Leadership {
 	return l
 }
 
-// HungDisk stops the disk of the leader. A write that does not return ends the
-// node, another one leads, and nothing that was acknowledged is lost; when the
-// disk works again the node is started and catches up (invariant 9).
-func HungDisk(t *testing.T, c *harness.Cluster, node int, disk *harness.Disk) {
+// HungDisk stalls the disk of the leader. Another node leads, and nothing that was acknowledged is lost. When the disk works again, the same
+// process catches up (invariant 9).
+func HungDisk(t *testing.T, c *harness.Cluster, node int, hang, release func()) {
 	f := harness.StartFlusher(c, harness.FlusherConfig{Job: "busy", CheckpointMs: 100, Pause: slowTraffic})
-	f.WaitAcked(50)
-	old := lead(t, c, node)
-	f.WaitAcked(50)
-	mark := f.MarkNow(0)
-	disk.Hang()
-	next := c.WaitForNewLeader(old)
-	gap := mark.Gap()
-	f.WaitAcked(50)
-	disk.Unhang() // a process in a write cannot end before
-	code := c.WaitExit(node)
-	log := c.Log(node)
-	if code != exitMustNotGoOn || !strings.Contains(log, "the disk hangs") {
-		t.Errorf("%s ended with status %d, want %d with the reason in its log:\n%s", old.Name, code, exitMustNotGoOn, lastLines(log))
+	for range 2 {
+		f.WaitAcked(50)
+		old := lead(t, c, node)
+		f.WaitAcked(50)
+		mark := f.MarkNow(0)
+		hang()
+		resume := sync.OnceFunc(release)
+		t.Cleanup(resume) // or the node cannot be killed
+		next := c.WaitForNewLeader(old)
+		gap := mark.Gap()
+		f.WaitAcked(50)
+		resume()
+		c.WaitCaughtUp(node)
+		t.Logf("the disk of %s hung in term %d, %s led in term %d; %s to the next commit", old.Name, old.Term, next.Name, next.Term, gap)
 	}
-	c.Start(node)
-	c.WaitCaughtUp(node)
 	checkFlusher(t, f)
 	c.VerifyReplicas()
-	t.Logf("the disk of %s hung in term %d, %s led in term %d; %s to the next commit", old.Name, old.Term, next.Name, next.Term, gap)
 }
 
 // FullDisk fills the disk of a node, first of a follower, then of the leader:
@@ -96,33 +94,4 @@ func lastLines(log string) string {
 func lastLine(log string) string {
 	lines := strings.Split(strings.TrimSpace(log), "\n")
 	return lines[len(lines)-1]
-}
-
-// HungStore is HungDisk for nodes in process, whose log store hangs by a hook:
-// hang and release are called with the node to choose.
-func HungStore(t *testing.T, c *harness.Cluster, hang, release func(node int), gaveUp func(node int) string) {
-	f := harness.StartFlusher(c, harness.FlusherConfig{Job: "busy", CheckpointMs: 100, Pause: slowTraffic})
-	for range 2 {
-		f.WaitAcked(50)
-		old := c.Leader()
-		mark := f.MarkNow(0)
-		hang(old.Index)
-		harness.Until(t, "the node with the hung store to give up", func() error {
-			if gaveUp(old.Index) == "" {
-				return errorf("it goes on")
-			}
-			return nil
-		})
-		if why := gaveUp(old.Index); !strings.Contains(why, "the disk hangs") {
-			t.Errorf("it gave up because: %s", why)
-		}
-		release(old.Index)
-		c.Kill(old.Index) // a process would have ended
-		next := c.WaitForNewLeader(old)
-		t.Logf("the store of %s hung in term %d, %s led in term %d; %s to the next commit", old.Name, old.Term, next.Name, next.Term, mark.Gap())
-		c.Start(old.Index)
-		c.WaitCaughtUp(old.Index)
-	}
-	checkFlusher(t, f)
-	c.VerifyReplicas()
 }

@@ -69,7 +69,7 @@ type Node struct {
 	ReconnectGrace    time.Duration `key:"reconnect-grace" default:"1 s" min:"1 ms" about:"Time that a process with a broken connection has to reconnect. After that its subtask moves to another process."`
 	TakeOverTimeout   time.Duration `key:"take-over-timeout" default:"30 s" min:"1 ms" about:"Time that a new version of a program waits for the running one to complete a checkpoint. After that it continues from the newest completed one."`
 	StandByTime       time.Duration `key:"stand-by-time" default:"1 min" min:"1 ms" about:"Time without a process of a program's newest version until an older one continues."`
-	DrainTimeout      time.Duration `key:"drain-timeout" default:"10 s" min:"1 ms" about:"Time that a stopping node waits for checkpoints. Its subtasks move to other nodes at one; after this time they continue from the newest completed one. Give the process 10 s more to exit."`
+	DrainTimeout      time.Duration `key:"drain-timeout" default:"10 s" min:"1 ms" about:"Time that a stopping node waits for checkpoints. Its subtasks move to other nodes at one; after this time they continue from the newest completed one. The process exits at most 15 s later."`
 	ScaleUpDelay      time.Duration `key:"scale-up-delay" default:"10 s" min:"1 ms" about:"Time for which a job must have more slots before it uses them. Then its parallelism rises, if that is auto, or a new process gets its share of the subtasks."`
 	ScaleDownDelay    time.Duration `key:"scale-down-delay" default:"1 min" min:"1 ms" about:"Time for which a job must have fewer slots before its parallelism falls, if that is auto."`
 	Raft              Raft
@@ -185,7 +185,7 @@ type Raft struct {
 	SnapshotThreshold uint64        `key:"raft.snapshot-threshold" default:"8192" min:"1" about:"Log entries after which a snapshot is taken."`
 	SnapshotInterval  time.Duration `key:"raft.snapshot-interval" default:"10 s" min:"1 ms" about:"Interval at which raft.snapshot-threshold is checked."`
 	TrailingLogs      uint64        `key:"raft.trailing-logs" default:"1024" min:"1" about:"Log entries kept after a snapshot. A follower that lags by fewer entries catches up without receiving a snapshot."`
-	LogStoreDeadline  time.Duration `key:"raft.log-store-deadline" default:"5 s" min:"1 ms" about:"Longest time for one operation on the log. If the disk takes longer the process exits, because a leader with a hanging disk must not keep leading."`
+	LogStoreDeadline  time.Duration `key:"raft.log-store-deadline" default:"3 s" min:"1 ms" about:"Time for one operation on the log. If the disk takes longer, the node falls silent until the disk answers, so that other nodes take over its work."`
 	PeerTimeout       time.Duration `key:"raft.peer-timeout" default:"2 s" min:"1 ms" about:"Longest time to connect to another node, or to send it one message."`
 }
 

@@ -61,7 +61,7 @@ func (l *Leadership) Observe(r *internalv1.ReportStreamsRequest) (answer *intern
 	l.store.Read(func(view *coordinator.View, _ *keyed.Store) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if leads = l.driver != nil; leads {
+		if leads = l.driver != nil && l.store.IsLeader(); leads {
 			l.driver.Observe(l.now(), r)
 			answer.Moves = append(l.driver.Returns(l.now(), view, r.NodeId), l.driver.Moves(l.now(), view, r.NodeId)...)
 			answer.Slowest = l.align(r)
@@ -123,7 +123,7 @@ func (l *Leadership) Leads() bool { return l.leadsIn() != 0 }
 func (l *Leadership) leadsIn() uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.driver == nil {
+	if l.driver == nil || !l.store.IsLeader() {
 		return 0
 	}
 	return l.term
@@ -212,6 +212,10 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	defer cancel()
 	defer l.setDriver(nil, 0)
 	dialing.Go(func() { l.dialOverdue(ctx, d) })
+	dialing.Go(func() {
+		l.awaitLoss(ctx)
+		cancel()
+	})
 	l.log.Info("leading", "term", term)
 	events, stop := l.store.Watch("")
 	defer stop()
@@ -240,6 +244,18 @@ func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return
+		}
+	}
+}
+
+// awaitLoss returns when this node stops leading, or ctx ends. A leader whose disk stalls gets no answer to its proposals.
+func (l *Leadership) awaitLoss(ctx context.Context) {
+	changes, stop := l.store.LeaderChanges()
+	defer stop()
+	for l.store.IsLeader() && ctx.Err() == nil {
+		select {
+		case <-changes:
+		case <-ctx.Done():
 		}
 	}
 }

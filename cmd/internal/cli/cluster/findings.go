@@ -78,10 +78,10 @@ func diagnose(v statusView, answers []*holdfastv1.ClusterServiceDescribeResponse
 	return append(out, versions(v)...)
 }
 
-// problems reports the resources that nodes cannot use. The leader knows those of all members. Without it, each node tells its own.
+// problems reports the resources that nodes cannot use. The leader knows those of the members that report to it. The others tell their own.
 func problems(answers []*holdfastv1.ClusterServiceDescribeResponse, newest *holdfastv1.ClusterServiceDescribeResponse) (out []finding) {
 	if newest.LeaderId == newest.NodeId {
-		answers = []*holdfastv1.ClusterServiceDescribeResponse{newest}
+		answers = slices.DeleteFunc(slices.Clone(answers), func(a *holdfastv1.ClusterServiceDescribeResponse) bool { return a != newest && a.GetLeaderId() != "" })
 	}
 	for _, a := range answers {
 		for _, m := range a.GetMembers() {
@@ -90,7 +90,9 @@ func problems(answers []*holdfastv1.ClusterServiceDescribeResponse, newest *hold
 				if p.Warning {
 					level = levelNote
 				}
-				out = append(out, finding{level, strings.ToUpper(p.Resource), m.Name, view.Printable(p.Message), p.Remedy})
+				if f := (finding{level, strings.ToUpper(p.Resource), m.Name, view.Printable(p.Message), p.Remedy}); !slices.Contains(out, f) {
+					out = append(out, f)
+				}
 			}
 		}
 	}
@@ -184,7 +186,7 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 		return &finding{levelWarning, "UNREACHABLE", m.Name, m.Name + " does not answer at " + m.ClientAddress + ", although it runs", "fix its other problem"}
 	case a == nil && m.stuck:
 		return &finding{levelWarning, "UNREACHABLE", m.Name, m.Name + " does not answer at " + m.ClientAddress + ", although its port is open: its disk hangs, or its process is frozen or out of files",
-			"read its log, which names a disk that hangs and a lack of file descriptors; then fix that, and restart it"}
+			"read its log, which names a disk that hangs and a lack of file descriptors; then fix that"}
 	case a == nil:
 		return &finding{levelWarning, "UNREACHABLE", m.Name, m.Name + " does not answer at " + m.ClientAddress,
 			"start it; if its disk is lost: holdfast cluster remove " + m.Name + ", then add a new node"}
@@ -195,7 +197,7 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 		return &finding{levelWarning, "FAR_BEHIND", m.Name, m.Name + " has just started, and is catching up", "wait; the leader sends it the log within about ten seconds"}
 	case m.cutOff != "" && newest.LeaderId == a.LeaderId:
 		return &finding{levelWarning, "CUT_OFF", m.Name, m.Name + " does not reach the leader: " + m.cutOff, "check the network from this node to the peer address of " + nameOf(newest, newest.LeaderId)}
-	case a.LeaderId == "" && newest.LeaderId != "":
+	case a.LeaderId == "" && newest.LeaderId != "" && !reportsProblem(m, a):
 		return &finding{levelWarning, "LEADERLESS", m.Name, m.Name + " knows no leader, but others do", "the leader cannot reach it at " + a.PeerAddress + ": check the network between them" + slowNetwork}
 	case head > a.AppliedIndex+farBehind:
 		return &finding{levelWarning, "FAR_BEHIND", m.Name, fmt.Sprintf("%s is %d log entries behind", m.Name, head-a.AppliedIndex), "wait while it catches up; if that number grows, its disk or its network is too slow"}
@@ -203,7 +205,7 @@ func judgeNode(m memberView, a, newest *holdfastv1.ClusterServiceDescribeRespons
 	return nil
 }
 
-// reportsProblem reports whether node m has just told the leader of a fault of its own.
+// reportsProblem reports whether a view lists a fault of node m.
 func reportsProblem(m memberView, newest *holdfastv1.ClusterServiceDescribeResponse) bool {
 	isFault := func(p *holdfastv1.NodeProblem) bool { return !p.Warning }
 	return slices.ContainsFunc(newest.Members, func(o *holdfastv1.Member) bool {
