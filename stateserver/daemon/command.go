@@ -64,6 +64,7 @@ func mainWith(extend func(*Config) error) {
 			return err
 		}
 		go explainHangups(ctx, cfg.Logger)
+		go exitIfStuck(ctx, cfg)
 		return Run(ctx, cfg)
 	})
 	if err := cmd.ExecuteContext(ctx); err != nil {

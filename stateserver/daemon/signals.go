@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -19,6 +20,23 @@ func untilSignal() (context.Context, context.CancelFunc) {
 	}
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE, syscall.SIGHUP) // unlike an ignored signal, this is not inherited
 	return signal.NotifyContext(context.Background(), stops...)
+}
+
+const (
+	// exitPatience is how long after drain-timeout a stopping process exits in any case. Together they stay below the 30 s that the systemd
+	// units and the charts allow.
+	exitPatience = 14 * time.Second
+	// lastWords is how long the process then waits for its log, which may go to a stalled disk.
+	lastWords = time.Second
+)
+
+// exitIfStuck ends the process if it has not stopped in time after ctx has ended. That is as safe as a crash.
+func exitIfStuck(ctx context.Context, cfg Config) {
+	<-ctx.Done()
+	time.Sleep(cfg.DrainTimeout + exitPatience)
+	go cfg.Logger.Error("the node has not stopped in time, and exits; a disk or a mount may have stalled")
+	time.Sleep(lastWords)
+	os.Exit(exitFailure)
 }
 
 // explainHangups says in the log what SIGHUP does not do, until ctx ends.
