@@ -53,7 +53,7 @@ func (c *Connection) security() ([]kgo.Opt, error) {
 		if err != nil {
 			return nil, err
 		}
-		opts = append(opts, kgo.SASL(mechanism))
+		opts = append(opts, kgo.SASL(mechanism), kgo.WithHooks(loginHook{}))
 	}
 	return opts, nil
 }

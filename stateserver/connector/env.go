@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/holdfast-io/holdfast/internal/logins"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
@@ -26,6 +27,8 @@ type Env struct {
 	TempDir string
 	// AllowNoLogin lets jobs use a database that asks this node for no credentials.
 	AllowNoLogin bool
+	// Logins spaces out the logins that servers refuse. It may be nil.
+	Logins *logins.Gate
 	// Verdict does the work of [Env.AwaitVerdict]. The node sets it before it opens a connector. It may be nil.
 	Verdict func(context.Context, *Access)
 
@@ -71,7 +74,7 @@ func (e *Env) HTTPClient() *http.Client {
 			return e.Watched(host, e.Dial)(ctx, network, address)
 		}
 		transport := &http.Transport{DialContext: dial, IdleConnTimeout: time.Minute}
-		e.http = &http.Client{Transport: transport, Timeout: httpTimeout, CheckRedirect: checkRedirect}
+		e.http = &http.Client{Transport: logins.Transport{Gate: e.Logins, Next: transport}, Timeout: httpTimeout, CheckRedirect: checkRedirect}
 	})
 	return e.http
 }

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"github.com/holdfast-io/holdfast/internal/logins"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesink"
 	"github.com/holdfast-io/holdfast/stateserver/connector/filesystem/filesource"
@@ -38,5 +39,6 @@ func (c Config) connectorEnv(storages *storage.Registry) (*connector.Env, error)
 	}
 	return &connector.Env{
 		Secrets: connector.Secrets{Directory: c.SecretsDir}, Roots: roots, Storages: storages, TempDir: c.stateDir(), AllowNoLogin: c.Connector.AllowNoLogin,
+		Logins: &logins.Gate{},
 	}, nil
 }

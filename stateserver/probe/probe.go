@@ -26,6 +26,8 @@ var UsualTiming = Timing{Timeout: 2 * time.Second, Pause: time.Second}
 
 const (
 	mostTimeouts = 8
+	// mostDoublings limits the pause between two refused probes.
+	mostDoublings = 5
 	// Successful probes are slower by slowFactor, except for the first eagerProbes of a witness. The other node may stay sick for days.
 	eagerProbes, slowFactor = 10, 2
 	// askedPauses is the number of pauses for which a request of the leader holds.
@@ -41,6 +43,9 @@ type Config struct {
 	Test func(ctx context.Context, resource string) error
 	// Quick reports whether a resource starts with half the timeout. It may be nil.
 	Quick func(resource string) bool
+	// Refused reports whether an error says that a server has refused credentials. In an outage, the pause after such an error grows. It
+	// may be nil.
+	Refused func(error) bool
 	// Needed reports whether a failing resource still matters.
 	Needed func(Result) bool
 	// Changed is called when a resource has begun or ceased to fail, or to be this node's fault.
@@ -57,6 +62,8 @@ type Result struct {
 	Count uint32
 	// AtFault is set if the leader has found that another node can use the resource.
 	AtFault bool
+	// Outage is set if the leader has found that no node can use the resource.
+	Outage bool
 	// Services has the names under which jobs use the resource.
 	Services []string
 	// SuspectedAt is the time of the last call of Suspect. Cleared is set if a probe has succeeded since, or if the leader has found that
@@ -130,7 +137,10 @@ func (p *Prober) Ask(name string) {
 func (p *Prober) Judge(name string, atFault bool) {
 	p.mu.Lock()
 	r := p.resources[name]
-	if r != nil && r.Err != nil && !atFault {
+	if r != nil && r.Err != nil {
+		r.Outage = !atFault
+	}
+	if r != nil && r.Outage {
 		r.endSuspicion()
 	}
 	if r == nil || r.Err == nil || r.AtFault == atFault {
@@ -244,7 +254,7 @@ func (p *Prober) record(r *resource, err error) time.Duration {
 	}
 	if changed {
 		r.Count = 0
-		r.AtFault = false
+		r.AtFault, r.Outage = false, false
 	}
 	if err == nil && !r.suspected { // this probe began after the suspicion
 		r.endSuspicion()
@@ -257,6 +267,9 @@ func (p *Prober) record(r *resource, err error) time.Duration {
 		p.cfg.Changed(result)
 	} else if asked && result.Count < eagerProbes && p.cfg.Counted != nil {
 		p.cfg.Counted()
+	}
+	if result.Outage && p.cfg.Refused != nil && p.cfg.Refused(err) {
+		return p.cfg.Pause << min(result.Count-1, mostDoublings)
 	}
 	if err != nil || asked && result.Count < eagerProbes {
 		return p.cfg.Pause

@@ -155,3 +155,17 @@ func TestProber_ASuspicionEndsUnlessTheNodeIsAtFault(t *testing.T) {
 		}
 	})
 }
+
+func TestProber_RefusalsForAllNodesAreProbedRarely(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d := newDisk(t)
+		d.cfg.Refused = func(error) bool { return true }
+		d.fails.Store(true)
+		d.Suspect("bucket", "")
+		d.after(time.Second / 2)
+		d.Judge("bucket", false)
+		if r := d.after(time.Minute); !r.Outage || r.Count != 6 {
+			t.Errorf("the result is %+v, want an outage with 6 probes", r)
+		}
+	})
+}

@@ -5,6 +5,9 @@ import (
 	"fmt"
 	"time"
 
+	"google.golang.org/grpc"
+
+	"github.com/holdfast-io/holdfast/internal/logins"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
 	"github.com/holdfast-io/holdfast/internal/rows/registry"
 	"github.com/holdfast-io/holdfast/internal/settings"
@@ -49,6 +52,9 @@ func (c *jobCatalog) open(ctx context.Context, properties map[string]string, wri
 	}
 	if c.opened == nil {
 		c.opened = map[string]*pgcatalog.Database{}
+	}
+	if _, isCall := grpc.Method(ctx); isCall { // its user may just have repaired the login
+		ctx = logins.With(ctx, logins.AtOnce)
 	}
 	db, err := pgcatalog.Open(ctx, properties, c.table.Env)
 	if err == nil {

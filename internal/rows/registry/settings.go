@@ -12,6 +12,8 @@ import (
 	"path"
 	"regexp"
 	"strings"
+
+	"github.com/holdfast-io/holdfast/internal/logins"
 )
 
 // Settings say how a registry is reached.
@@ -87,12 +89,16 @@ func (c *Client) logIn(request *http.Request) (*http.Client, error) {
 	if s.CA == "" && s.Certificate == "" {
 		return c.env.HTTP, nil
 	}
-	transport, ok := c.env.HTTP.Transport.(*http.Transport)
+	gated, isGated := c.env.HTTP.Transport.(logins.Transport)
+	if !isGated {
+		gated.Next = c.env.HTTP.Transport
+	}
+	transport, ok := gated.Next.(*http.Transport)
 	if !ok {
 		return nil, errors.New("the HTTP client does not take certificates")
 	}
 	client, own := *c.env.HTTP, transport.Clone()
-	client.Transport, own.DisableKeepAlives = own, true
+	client.Transport, own.DisableKeepAlives = logins.Transport{Gate: gated.Gate, Next: own}, true
 	own.TLSClientConfig, err = tlsConfig(p["registry.ssl.ca"], p["registry.ssl.certificate"], p["registry.ssl.key"])
 	return &client, err
 }

@@ -5,16 +5,44 @@ import (
 	"errors"
 	"log/slog"
 	"maps"
+	"net"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/logins"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 )
 
-// This file lets a job leave a node whose login fails.
+// This file lets a job leave a node whose login fails, and keeps the node from repeating that login.
 
 // accessTopic is the property of an access that names one of the source's topics.
 const accessTopic = "topic"
+
+// nodeDialer returns the dialer with which the node connects to the brokers that some properties name. `resolved` has the same properties
+// with the values of their secrets.
+func nodeDialer(env *connector.Env, given, resolved map[string]string) connector.Dialer {
+	servers := given["bootstrap.servers"]
+	dial := env.Watched(servers, new(net.Dialer).DialContext)
+	login := maps.Clone(resolved)
+	maps.DeleteFunc(login, func(name, _ string) bool { return !strings.HasPrefix(name, "sasl.") })
+	if len(login) == 0 {
+		return dial
+	}
+	key := logins.KeyOf(servers, connector.Fingerprint(login))
+	return func(ctx context.Context, network, address string) (net.Conn, error) {
+		end, err := env.Logins.Begin(ctx, key)
+		if err != nil {
+			return nil, err
+		}
+		conn, err := dial(ctx, network, address)
+		if err != nil {
+			end(err, false)
+			return nil, err
+		}
+		return &kafkaconf.LoginConn{Conn: conn, Ended: func(err error) { end(err, kafkaconf.RefusedLogin(err)) }}, nil
+	}
+}
 
 // watchLogin returns a function that reports a refused login to the node. `own` has the source's properties without those of its format.
 func watchLogin(spec connector.Spec, own map[string]string, env *connector.Env) func(error) {

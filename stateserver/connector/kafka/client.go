@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net"
 	"sync"
 	"time"
 
@@ -44,11 +43,6 @@ func From(node string) Option { return func(c *Client) { c.node = node } }
 
 // dialing makes the client open its connections with the given function.
 func dialing(dial connector.Dialer) Option { return func(c *Client) { c.settings.Dial = dial } }
-
-// watchedDialer returns the dialer with which the node connects to the brokers that the properties name.
-func watchedDialer(env *connector.Env, properties map[string]string) connector.Dialer {
-	return env.Watched(properties["bootstrap.servers"], new(net.Dialer).DialContext)
-}
 
 // OnFenced calls f whenever a broker refuses a request because the request's epoch is outdated: another publisher has a newer epoch
 // (E8), or the transaction has expired. f may be called concurrently.

@@ -29,7 +29,7 @@ func (*Sink) OpenDirect(ctx context.Context, spec connector.Spec, o connector.Di
 	if err != nil {
 		return nil, nil, err
 	}
-	to := client.NewSink(spec.Topics[0], properties).WithTopics(spec.Topics[1:]...).WithDeliveryGuarantee(o.Guarantee).WithDialer(watchedDialer(env, own))
+	to := client.NewSink(spec.Topics[0], properties).WithTopics(spec.Topics[1:]...).WithDeliveryGuarantee(o.Guarantee).WithDialer(nodeDialer(env, own, properties))
 	if format == nil {
 		return to, nil, nil
 	}

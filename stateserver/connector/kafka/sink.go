@@ -40,7 +40,7 @@ func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Sp
 		return nil, err
 	}
 	client, release, err := s.clients.Get(connector.Fingerprint(properties), func() (*Client, error) {
-		return NewClient(properties, OnFenced(a.Fenced), From("node "+a.Node), dialing(watchedDialer(env, own)))
+		return NewClient(properties, OnFenced(a.Fenced), From("node "+a.Node), dialing(nodeDialer(env, own, properties)))
 	})
 	if err != nil {
 		return nil, err

@@ -93,7 +93,7 @@ func newSource(topics []string, own map[string]string, env *connector.Env) (src 
 	if pattern != "" {
 		src = client.NewTopicPatternSource(pattern, properties)
 	}
-	return src.WithDialer(watchedDialer(env, own)), start, stop, nil
+	return src.WithDialer(nodeDialer(env, own, properties)), start, stop, nil
 }
 
 // sourceProperties separates the properties of a source's format from Kafka's. Except in CSV, a SQL job reads the dates itself.

@@ -86,6 +86,14 @@ func (c config) explain(err error) error {
 	return problem
 }
 
+// refusesLogin reports whether a server has checked the credentials, and has refused them. PgBouncer has no code for that.
+func refusesLogin(err error) bool {
+	server, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && (server.Code == invalidPassword || strings.Contains(server.Message, "authentication failed"))
+}
+
+const invalidPassword = "28P01"
+
 // CauseOf describes an error, and reports whether the error needs the user's attention. pgx has no types for some errors.
 func CauseOf(err error) (cause string, lasting bool) {
 	server, _ := errors.AsType[*pgconn.PgError](err)
@@ -93,7 +101,7 @@ func CauseOf(err error) (cause string, lasting bool) {
 	switch {
 	case server != nil && (raised(server) || server.Where != "" && mayBeOfSchema(server) && server.Code != pgquery.NoPrivilege): // it may quote a value
 		return "a trigger or another function failed with SQLSTATE " + server.Code + "; the server's log has the message", pgquery.HasCode(err, "0A", "42")
-	case pgquery.HasCode(err, "28"), server != nil && strings.Contains(server.Message, "authentication failed"): // PgBouncer uses another code
+	case pgquery.HasCode(err, "28"), refusesLogin(err):
 		return server.Message + "; check the user, the password and pg_hba.conf", true
 	case server != nil && strings.HasPrefix(server.Message, "unsupported startup parameter"): // these are PgBouncer's words
 		return server.Message + "; the URL seems to lead to a pooler, so connect to the database directly", true

@@ -16,6 +16,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/logins"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/settings"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -185,12 +186,31 @@ func DatabaseOf(properties map[string]string) (Database, error) {
 	return login.Parse()
 }
 
-// Connect logs in with the current values of the secrets. `configure` may change the result of [Database.Config] first.
+// Connect logs in with the current values of the secrets. `configure` may change the result of [Database.Config] first. If the server
+// has just refused the same login, Connect returns that error without trying.
 func (a Database) Connect(ctx context.Context, env *connector.Env, configure func(*pgconn.Config)) (*pgconn.PgConn, error) {
 	config, err := a.Config(env)
 	if err != nil {
 		return nil, err
 	}
 	configure(config)
-	return pgconn.ConnectConfig(ctx, config)
+	end, err := env.Logins.Begin(ctx, loginKey(config))
+	if err != nil {
+		return nil, err
+	}
+	pg, err := pgconn.ConnectConfig(ctx, config)
+	end(err, refusesLogin(err))
+	return pg, err
+}
+
+// loginKey identifies everything by which a server may accept or refuse a connection.
+func loginKey(c *pgconn.Config) logins.Key {
+	parts := []string{c.Host, fmt.Sprint(c.Port), c.Database, c.User, c.Password}
+	if c.TLSConfig != nil {
+		parts = append(parts, "tls")
+		for _, certificate := range c.TLSConfig.Certificates {
+			parts = append(parts, string(certificate.Certificate[0]))
+		}
+	}
+	return logins.KeyOf(parts...)
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/logins"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/settings"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -164,7 +165,7 @@ func (tableSource) HoldsTime() bool { return true }
 // it would end; its reader suspends it instead. Neither is a job that its submission has checked.
 func (s tableSource) DiscoverSplits(ctx context.Context, options source.DiscoverOptions) ([]source.Split, error) {
 	if !options.Restored && !s.Probed {
-		if err := s.checkSetUp(ctx); err != nil {
+		if err := s.checkSetUp(logins.With(ctx, logins.AtOnce)); err != nil {
 			if login := s.refusedLogin(err); login != nil {
 				s.env.AwaitVerdict(ctx, login)
 			}
