@@ -2,7 +2,6 @@ package coordinator
 
 import (
 	"slices"
-	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -150,24 +149,25 @@ func (view *View) Deletions() []Deletion {
 	return out
 }
 
-// NewestFiles returns the files that hosts wrote for the newest completed checkpoint in a job's directory, relative to that directory.
+// NewestFiles returns the files of state that the newest completed checkpoint in a job's directory needs, relative to that directory.
 func (view *View) NewestFiles(jobID string) []string {
-	if j := view.byID[jobID]; j != nil {
-		all := view.sharers(j)
-		if last := all[len(all)-1]; !Ended(last.Status) || j.SharedDirectoryId == "" {
-			return WrittenFiles(completedCheckpoint(last))
+	j := view.byID[jobID]
+	if j == nil {
+		return nil
+	}
+	for _, sharer := range slices.Backward(view.sharers(j)) {
+		if c := completedCheckpoint(sharer); c != nil {
+			return StateFiles(c)
 		}
 	}
 	return nil
 }
 
-// WrittenFiles returns the files that hosts wrote specifically for checkpoint c, excluding files that c shares with earlier
-// checkpoints.
-func WrittenFiles(c *holdfastv1.Checkpoint) (files []string) {
+// StateFiles returns the files that hosts wrote for checkpoint c, including those that c shares with earlier checkpoints.
+func StateFiles(c *holdfastv1.Checkpoint) (files []string) {
 	for _, a := range c.GetAcks() {
-		own, early := FilePrefix(a.FencingToken, c.Id, a.SubtaskId), SharedDir+FilePrefix(a.FencingToken, 0, a.SubtaskId)
 		for _, h := range a.Handles {
-			if strings.HasPrefix(h.File[strings.LastIndexByte(h.File, '/')+1:], own) || !h.Shared && strings.HasPrefix(h.File, early) {
+			if h.File != "" {
 				files = append(files, h.File)
 			}
 		}

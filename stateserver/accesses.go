@@ -8,7 +8,9 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/logins"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
+	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/probe"
 )
@@ -64,4 +66,29 @@ func needsAccess(j *internalv1.Job, a connector.Access, toPublish bool) bool {
 		return false
 	}
 	return !toPublish || slices.ContainsFunc(j.Sinks, func(k *internalv1.Sink) bool { return coordinator.Publishes(j, k) })
+}
+
+// testAccess probes an access. Once no node is at fault, a probe does not repeat a refused login. The job's own connectors do that.
+func (s *Server) testAccess(ctx context.Context, name string) error {
+	if slices.ContainsFunc(s.probes.Results(), func(r probe.Result) bool { return r.Resource == accessResource+name && r.Outage }) {
+		ctx = logins.With(ctx, logins.Never)
+	}
+	return s.cfg.Connectors.TestAccess(ctx, connector.ParseAccess(name))
+}
+
+// retryLogins ends the pauses of refused logins when a user has started or resumed a job. It takes and returns the jobs that run.
+func (s *Server) retryLogins(before map[string]bool) map[string]bool {
+	running, started := map[string]bool{}, false
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		for _, j := range view.JobRecords() {
+			if coordinator.Assignable(j.Status) {
+				running[j.JobId] = true
+				started = started || !before[j.JobId]
+			}
+		}
+	})
+	if started && s.cfg.Connectors != nil {
+		s.cfg.Connectors.Env.Logins.EndPauses()
+	}
+	return running
 }

@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"net"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"syscall"
@@ -27,7 +25,7 @@ import (
 // This file has the kinds of resources that a node probes: how each is tested, which jobs use it, and what users are told.
 
 // serverResource, followed by a host and a port, names a broker, a database or a registry. A resource that has no such prefix, and no name
-// of package driver, is the URL of a checkpoint directory.
+// of package driver, is the URL of a directory for checkpoints, savepoints or backups.
 const serverResource = "tcp://"
 
 // resourceKind is the word for a kind of resource in the status and the metrics.
@@ -77,7 +75,7 @@ func (s *Server) testResource(ctx context.Context, resource string) error {
 	case serviceKind:
 		return testServer(ctx, s.cfg.Connectors.Env, place)
 	case accessKind:
-		return s.cfg.Connectors.TestAccess(ctx, connector.ParseAccess(place))
+		return s.testAccess(ctx, place)
 	case peerKind:
 		conn, err := s.node.DialPeer(ctx, place)
 		if err != nil {
@@ -106,10 +104,8 @@ func testServer(ctx context.Context, env *connector.Env, address string) error {
 
 // testDirectory writes, reads and deletes a file in a checkpoint directory.
 func (s *Server) testDirectory(ctx context.Context, url string) error {
-	if at, err := storage.ParseLocation(url); err == nil && at.Scheme == "file" {
-		if _, err := os.Stat(at.Path); errors.Is(err, fs.ErrNotExist) {
-			return nil // a probe must not create it, since a mount may be about to appear there
-		}
+	if mountPath(url) != "" {
+		return s.testMount(ctx, url)
 	}
 	dir, err := s.directories.Get(ctx, url)
 	if err != nil {
@@ -198,6 +194,9 @@ func (s *Server) problemOf(r probe.Result) *holdfastv1.NodeProblem {
 		p.Remedy = "check the network between the two nodes"
 	case storageKind:
 		what = "use the checkpoint directory " + place
+		if hasJobs, isMount := s.mounts()[place]; isMount && !hasJobs {
+			what = "use the directory " + place
+		}
 		p.Remedy = "check that storage, and this node's mount, network and credentials"
 	case accessKind:
 		a := connector.ParseAccess(place)

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -71,6 +72,8 @@ type Config struct {
 	JoinAddresses []string
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
+	// SavepointDir is the URL of the savepoint directory in the node's configuration; it may be empty.
+	SavepointDir string
 	// KeepState is how long the state of an ended or failed job stays available.
 	KeepState time.Duration
 	// StatusInterval is how often this host reports its streams to the leader.
@@ -156,6 +159,8 @@ type Server struct {
 	disk     diskWatch
 	contact  *contact
 	probes   *probe.Prober
+	// `full` maps the id of a job to the last fullWrite of its checkpoints on this node.
+	full sync.Map
 	// handedOverAt is when this node last tried to hand its leadership over because it was sick. Only watchResources uses it.
 	handedOverAt time.Time
 	// `tracer` is nil if tracing is off.
@@ -194,14 +199,19 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	})
 	s.disk.guard = s.newDiskGuard()
 	err := s.openBackends()
+	if err == nil {
+		err = s.disk.guard.Prepare()
+	}
 	if err != nil {
 		cancel()
 		return nil, err
 	}
 	s.directories = jobfiles.NewDirectories(cfg.Storages)
+	s.directories.Shared = s.checkShared
 	s.states = hosting.New(s.node, s.incarnation, s.disk.backends, s.directories, s.disk.guard, s.log)
+	s.states.WriteFailed = s.writeFailed
 	s.states.Within(cfg.Memory, cfg.StateCacheBytes)
-	if s.spools, err = output.NewSpools(s.node, s.directories, s.log, output.SpoolConfig{StateDir: cfg.StateDir, Bytes: cfg.SpoolBytes, Changed: s.sessions.Notify, Disk: s.disk.guard}); err != nil {
+	if s.spools, err = output.NewSpools(s.node, s.directories, s.log, output.SpoolConfig{StateDir: cfg.StateDir, Bytes: cfg.SpoolBytes, Changed: s.sessions.Notify, Disk: s.disk.guard, WriteFailed: s.writeFailed}); err != nil {
 		cancel()
 		return nil, err
 	}
@@ -235,7 +245,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 		ListBackups: func(ctx context.Context) *holdfastv1.ListBackupsResponse { return s.backups.List(ctx) },
 		KeepState:   cfg.KeepState, CheckpointDir: cfg.CheckpointDir, History: &s.history, Logger: cfg.Logger, SQL: s.planner(),
 	})
-	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
+	s.backups = backup.New(s.node, backup.Config{Settings: cfg.Backup, Storages: cfg.Storages, CheckShared: s.checkShared, Jobs: s.admin.Jobs(), Leads: s.lead.Leads, Logger: cfg.Logger})
 	s.operators = stream.New(s.node, s.sessions, stream.Config{
 		HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, States: s.states, Spools: s.spools, Exchange: s.exchange,
 		Unfit: s.unfitFor, FailoverTimeout: s.FailoverTimeout, AwaitCaughtUp: s.awaitCaughtUp, FindJob: s.admin.FindJob, Logger: cfg.Logger,
@@ -293,6 +303,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.watchMemory(s.ctx) })
 	s.node.Go(func() { s.watchDisk(s.ctx) })
 	s.node.Go(func() { s.watchResources(s.ctx) })
+	s.node.Go(func() { s.watchMounts(s.ctx) })
 	s.node.Go(func() { s.exporter.Run(s.ctx) })
 	s.node.Go(func() { s.upstream.Run(s.ctx) })
 	s.node.Go(func() { s.publishers.Run(s.ctx) })

@@ -2,8 +2,10 @@ package stateserver
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/probe"
+	"github.com/holdfast-io/holdfast/stateserver/storage"
 )
 
 // This file decides which resources to probe, and passes the results on. docs/internals/failover.md has the rules.
@@ -45,7 +48,13 @@ func (s *Server) newProber() *probe.Prober {
 		Quick: func(resource string) bool {
 			return s.contact.usual > 0 && strings.HasPrefix(resource, driver.PeerResource)
 		},
-		Needed: func(r probe.Result) bool { return len(s.jobsHeldUp(r)) > 0 },
+		Refused: func(err error) bool {
+			return errors.Is(err, storage.ErrAccessDenied) && !errors.As(err, new(syscall.Errno))
+		},
+		Needed: func(r probe.Result) bool {
+			_, isMount := s.mounts()[r.Resource]
+			return isMount || len(s.jobsHeldUp(r)) > 0
+		},
 	})
 }
 
@@ -54,6 +63,7 @@ func (s *Server) watchResources(ctx context.Context) {
 	tick := time.NewTicker(suspectEvery)
 	defer tick.Stop()
 	var waits map[wait]time.Time
+	var running map[string]bool
 	for {
 		select {
 		case <-tick.C:
@@ -65,6 +75,7 @@ func (s *Server) watchResources(ctx context.Context) {
 		}
 		s.suspectStalls()
 		waits = s.suspectSlowJobs(waits)
+		running = s.retryLogins(running)
 		s.handOverIfSick(ctx)
 	}
 }
@@ -221,6 +232,12 @@ func (s *Server) judged(suspects []*internalv1.Suspect) {
 
 // ownProblems lists the problems of this node. Another node that is down is not one of them.
 func (s *Server) ownProblems() (out []*holdfastv1.NodeProblem) {
+	if s.node.Stalled() {
+		out = append(out, &holdfastv1.NodeProblem{
+			Resource: string(diskKind), Message: "the disk of " + s.node.Name() + " has stalled, under its data directory or its log",
+			Remedy: "check that disk and its load; the node continues when the disk answers",
+		})
+	}
 	for _, r := range s.probes.Results() {
 		kind, _ := kindOf(r.Resource)
 		if r.AtFault || r.Err != nil && r.Count >= shownAfter && kind != peerKind && !isHarmless(r) {
@@ -231,6 +248,7 @@ func (s *Server) ownProblems() (out []*holdfastv1.NodeProblem) {
 			}
 		}
 	}
+	out = append(out, s.fullDirectories()...)
 	for _, p := range s.certificateProblems() {
 		p.Message = s.node.Name() + ": " + p.Message
 		out = append(out, p)

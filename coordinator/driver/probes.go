@@ -19,6 +19,8 @@ const (
 	DiskResource = "disk"
 	// PeerResource, followed by a node id, names the peer port of that node.
 	PeerResource = "node://"
+	// mountResource begins the URL of a mounted directory. It matters without a job too, because the leader writes savepoints and backups.
+	mountResource = "file://"
 )
 
 // confirmations is how many more probes must fail on one node, and succeed on another, after the leader has first seen them differ. The
@@ -74,7 +76,7 @@ func (d *Driver) suspectResources(now time.Time, view *coordinator.View) (resour
 	}
 	for node, r := range d.reports {
 		for _, p := range r.probes {
-			if d.fresh(now, node) && p.Failing && (len(p.JobIds) > 0 || p.Resource == DiskResource) {
+			if d.fresh(now, node) && p.Failing && (len(p.JobIds) > 0 || p.Resource == DiskResource || strings.HasPrefix(p.Resource, mountResource)) {
 				resources = append(resources, p.Resource)
 				if peer, isPeer := strings.CutPrefix(p.Resource, PeerResource); isPeer && d.fresh(now, peer) {
 					resources = append(resources, PeerResource+node)

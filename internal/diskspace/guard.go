@@ -61,6 +61,7 @@ type Guard struct {
 	unlinked     int64            // bytes of open files without a name
 	waiting      map[*waiter]bool // writers that wait for room
 	measured     chan struct{}    // closed by the next measurement
+	short        shortage
 }
 
 // waiter is a write that waits for room.

@@ -36,7 +36,9 @@ type Config struct {
 	Settings config.Backup
 	// Storages opens the backup directory. It is nil if the node has no checkpoint storage.
 	Storages *storage.Registry
-	Jobs     Jobs
+	// CheckShared returns an error if other nodes would not find a file that this node has just written below a directory.
+	CheckShared func(ctx context.Context, url, name string) error
+	Jobs        Jobs
 	// Leads reports whether this node is the leader and has applied all previously committed entries.
 	Leads  func() bool
 	Logger *slog.Logger

@@ -28,7 +28,10 @@ const savepointPatience, savepointPause = time.Minute, time.Second
 // write writes one backup. If one job's savepoint fails, the savepoints of the other jobs are still written.
 func (s *Schedule) write(ctx context.Context, dir directory, began time.Time) (b *backup, err error) {
 	b = &backup{name: began.UTC().Format(nameLayout), began: began, complete: true, Savepoints: []savepoint{}}
-	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err != nil {
+	if b.Bytes, err = s.writeSnapshot(ctx, dir, b.name+"/"+snapshotFile); err == nil {
+		err = s.cfg.CheckShared(ctx, dir.URL(), b.name+"/"+snapshotFile)
+	}
+	if err != nil {
 		_ = dir.removeFiles(ctx, b.name) // at most an empty directory is left, and the storage has just failed anyway
 		return nil, err
 	}

@@ -96,6 +96,8 @@ type Config struct {
 	StateDir string
 	// CheckpointDir is the URL of the checkpoint directory for jobs that name none; it may be empty.
 	CheckpointDir string
+	// SavepointDir is the URL of the savepoint directory in the node's configuration; it may be empty.
+	SavepointDir string
 	// KeepState is how long the state of a cancelled or failed job is kept.
 	KeepState time.Duration
 	// StateCacheBytes bounds the memory that each backend takes for its caches.
@@ -145,7 +147,7 @@ func DefaultConfig() Config { return FromSettings(config.Default().Node) }
 // FromConfig builds a Config from a node's configuration file, environment and flags.
 func FromConfig(c config.Config) Config {
 	cfg := FromSettings(c.Node)
-	cfg.AllowedRoots, cfg.CheckpointDir = c.AllowedRoots(), c.Job.Checkpointing.Dir
+	cfg.AllowedRoots, cfg.CheckpointDir, cfg.SavepointDir = c.AllowedRoots(), c.Job.Checkpointing.Dir, c.Job.Checkpointing.SavepointDir
 	return cfg
 }
 

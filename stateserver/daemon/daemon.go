@@ -142,7 +142,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		ReconnectGrace: cfg.ReconnectGrace, TakeOverTimeout: cfg.TakeOverTimeout, StandByTime: cfg.StandByTime, ScaleUpDelay: cfg.ScaleUpDelay, ScaleDownDelay: cfg.ScaleDownDelay, AgentTimeout: cfg.AgentTimeout, JoinAddresses: cfg.JoinAddresses, Clock: cfg.Clock, StatusInterval: cfg.StatusInterval, MaxStreams: cfg.MaxStreams, Logger: cfg.Logger,
 		MetricsAddress: d.MetricsAddress(), Metrics: registry, Tracing: cfg.Tracing,
 		Backends: cfg.Backends, StateDir: cfg.stateDir(), StateCacheBytes: cfg.StateCacheBytes, StateDiskBytes: cfg.StateDiskBytes, StateOption: cfg.StateOption, Storages: storages, KeepState: cfg.KeepState,
-		NoStandbyCopies: cfg.NoStandbyCopies, NoHardLinks: cfg.NoHardLinks, CheckpointDir: cfg.CheckpointDir,
+		NoStandbyCopies: cfg.NoStandbyCopies, NoHardLinks: cfg.NoHardLinks, CheckpointDir: cfg.CheckpointDir, SavepointDir: cfg.SavepointDir,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "", Certificates: inUse(clientTLS, store.PeerTLS()),
 		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: connectors, Delivery: delivery, Publish: cfg.Publish,
 		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Forms: cfg.SQLForms, Logger: cfg.Logger}),

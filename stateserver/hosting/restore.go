@@ -39,7 +39,11 @@ func (e errRestore) Error() string { return e.e.Message }
 func (m *States) restored(ctx context.Context, sub *subject) (backend.State, error) {
 	log := m.log.With("job", sub.view.JobID, "subtask", sub.view.ID, "checkpoint", sub.restore.CheckpointID)
 	began := time.Now()
-	return retryRestore(ctx, log, sub, began, func() (backend.State, error) { return m.tryRestore(ctx, sub) })
+	st, err := retryRestore(ctx, log, sub, began, func() (backend.State, error) { return m.tryRestore(ctx, sub) })
+	if err != nil {
+		m.WriteFailed(sub.view.JobID, err)
+	}
+	return st, err
 }
 
 // retryRestore calls `try` until it succeeds, ctx ends, or the error is permanent.

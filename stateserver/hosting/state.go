@@ -236,6 +236,7 @@ func (h *State) Apply(sections []keyedstate.Section, nowMs int64, divide bool) *
 
 // Failed returns the error that made the state unusable, or nil.
 func (h *State) Failed(err error) *holdfastv1.Error {
+	h.m.WriteFailed(h.jobID, err)
 	reason := holdfastv1.ErrorReason_ERROR_REASON_INTERNAL
 	if !h.checkpoints {
 		reason = holdfastv1.ErrorReason_ERROR_REASON_STATE_LOST

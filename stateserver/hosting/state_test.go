@@ -204,7 +204,7 @@ func (emptyNode) Read(fn func(*coordinator.View, *keyed.Store)) {
 // given up holds no flush up.
 func TestHosted_RecordsWaitForNoUpload(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		h := &State{m: &States{node: emptyNode{}}}
+		h := &State{m: &States{node: emptyNode{}, WriteFailed: func(string, error) {}}}
 		back := make(chan struct{})
 		h.uploads.Begin(t.Context(), 1, func(context.Context) { <-back })
 		began := time.Now()

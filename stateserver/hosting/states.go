@@ -46,6 +46,9 @@ type Node interface {
 // States holds the working states of this process. These belong to subtasks whose streams are connected here, and to subtasks
 // without checkpoints whose state stays on this node (their home). The rules that comments cite are in integration/models.
 type States struct {
+	// WriteFailed is given each error with which the state of a job could not be written. It is set before the first state is opened.
+	WriteFailed func(job string, err error)
+
 	node        Node
 	log         *slog.Logger
 	backends    *backend.Set
@@ -85,7 +88,7 @@ type slot struct {
 func New(node Node, incarnation string, backends *backend.Set, directories *jobfiles.Directories, disk *diskspace.Guard, log *slog.Logger) *States {
 	return &States{
 		node: node, log: log, backends: backends, directories: directories, disk: disk, incarnation: incarnation, bySubtask: map[uint64]*slot{},
-		shares: newShares(),
+		shares: newShares(), WriteFailed: func(string, error) {},
 	}
 }
 

@@ -210,6 +210,7 @@ func (h *State) cannotWrite(ctx context.Context, checkpoint uint64, err error) {
 		return
 	}
 	h.log.Warn("the snapshot of a checkpoint could not be written", "checkpoint", checkpoint, "err", err)
+	h.m.WriteFailed(h.jobID, err)
 	jobfiles.AbortCheckpoint(ctx, h.m.node, h.jobID, checkpoint, uploadError(err))
 }
 
@@ -281,6 +282,7 @@ func (h *State) Finish(ctx context.Context, st backend.State, token uint64, end 
 		size := h.sizeAt(st, sn)
 		handles, err := h.writeLast(ctx, sn, token, state)
 		if err != nil {
+			h.m.WriteFailed(h.jobID, err)
 			return uploadError(err)
 		}
 		parts, f.StateBytes = jobfiles.SplitHandles(handles), size()+state.Size()

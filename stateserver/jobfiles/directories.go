@@ -18,6 +18,8 @@ import (
 // Directories keeps open the checkpoint directories that the jobs of this node use.
 type Directories struct {
 	Registry *storage.Registry // nil if this node has no directories
+	// Shared does the work of [Directories.CheckShared]. It may be nil, and is set before the first call.
+	Shared func(ctx context.Context, url, name string) error
 
 	mu     sync.Mutex
 	opened map[string]*directory
@@ -81,6 +83,15 @@ func (s *Directories) connect(ctx context.Context, url string, o *directory) {
 	close(o.opened)
 }
 
+// CheckShared returns an error if the other nodes would not find a file that this node has just written below a directory. That happens if
+// something else is mounted at the same path on this node.
+func (s *Directories) CheckShared(ctx context.Context, url, name string) error {
+	if s.Shared == nil {
+		return nil
+	}
+	return s.Shared(ctx, url, name)
+}
+
 // Close closes all directories. None may be opened afterwards.
 func (s *Directories) Close() {
 	s.mu.Lock()
@@ -107,12 +118,16 @@ func (s *Directories) Files(ctx context.Context, directoryID string, subtask uin
 		return nil, err
 	}
 	f.s = storage.WithRetry(storage.Sub(dir, directoryID), storage.DefaultRetry)
+	f.shared = func(ctx context.Context, name string) error {
+		return s.CheckShared(ctx, c.Directory, directoryID+"/"+name)
+	}
 	return f, nil
 }
 
 // Files implements [backend.Files].
 type Files struct {
 	s          storage.Storage
+	shared     func(ctx context.Context, name string) error
 	prefix     string
 	checkpoint uint64
 	Threshold  int64
@@ -166,13 +181,15 @@ func (f *Files) Begin() {
 	f.first = ""
 }
 
-// Sees reports whether the files of an older checkpoint are visible, so that a new checkpoint can share those files. Checking one
-// file is enough, because a changed mount would hide all the files. If the storage does not answer, Sees returns true and leaves
-// the error to the upload.
+// Sees reports whether all files of an older checkpoint are visible, so that a new checkpoint can share those files. If the storage does
+// not answer, Sees returns true and leaves the error to the upload.
 func (f *Files) Sees(ctx context.Context, handles []*holdfastv1.StateHandle) bool {
 	for _, h := range handles {
-		if h.GetFile() != "" {
-			return !errors.Is(f.visible(ctx, h.File), errHidden)
+		if h.GetFile() == "" {
+			continue
+		}
+		if err := f.visible(ctx, h.File); err != nil {
+			return !errors.Is(err, errHidden)
 		}
 	}
 	return true
@@ -192,18 +209,21 @@ func (f *Files) visible(ctx context.Context, name string) error {
 	return &storage.Error{Op: "write", URL: storage.JoinURL(f.s.URL(), name), Kind: storage.ErrUnavailable, Err: errHidden}
 }
 
-// `committed` checks that the first file of a checkpoint is still visible after the newest one was committed.
+// `committed` checks that other nodes see the first file of a checkpoint, and that this file is still visible after each later one.
 func (f *Files) committed(ctx context.Context, name string) error {
 	f.mu.Lock()
 	first := f.first
-	if first == "" {
-		f.first = name
-	}
 	f.mu.Unlock()
-	if first == "" {
-		return nil
+	if first != "" {
+		return f.visible(ctx, first)
 	}
-	return f.visible(ctx, first)
+	if err := f.shared(ctx, name); err != nil {
+		return err
+	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.first = name
+	return nil
 }
 
 // Open implements [backend.Files].

@@ -37,8 +37,8 @@ func (x *Exporter) delete(ctx context.Context, t *exportTask, d coordinator.Dele
 	return errors.Join(errs...)
 }
 
-// seesNewest returns an error if this node cannot see the files of a job's newest checkpoint. That happens if a host wrote the
-// files while its shared storage was not mounted. The older checkpoints must then be kept.
+// seesNewest returns an error if this node cannot see all files of a job's newest checkpoint. The older checkpoints may then be the only
+// ones that can be restored, and must be kept.
 func (x *Exporter) seesNewest(ctx context.Context, job, directory, directoryID string) error {
 	newest := func() (files []string) {
 		x.node.Read(func(view *coordinator.View, _ *keyed.Store) { files = view.NewestFiles(job) })

@@ -28,6 +28,8 @@ type records struct {
 
 func (r records) Read(fn func(*coordinator.View, *keyed.Store)) { fn(r.m, nil) }
 
+func (records) ClusterID() string { return "cluster" }
+
 func (records) Now() time.Time { return time.Now().Add(time.Hour) }
 
 func (records) Do(context.Context, *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error) {
@@ -44,13 +46,14 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 		require.NoError(t, os.WriteFile(name, []byte("x"), 0o600))
 	}
 	written := coordinator.CheckpointDir(2) + coordinator.FilePrefix(7, 2, 1) + "state"
+	inherited := coordinator.SharedDir + coordinator.FilePrefix(7, 1, 1) + "table"
 	m, err := coordinator.RestoreMachine(nil, []*internalv1.Record{{Record: &internalv1.Record_Job{Job: &internalv1.Job{
 		JobId: "job", Status: holdfastv1.JobStatus_JOB_STATUS_RUNNING, NextCheckpointId: 3, LatestCompleted: 2,
 		Spec:   &holdfastv1.JobSpec{Name: "job", Checkpoint: &holdfastv1.CheckpointConfig{Directory: "file://" + root}},
 		Counts: &holdfastv1.CheckpointCounts{}, Restart: &internalv1.RestartState{}, Deletions: []string{coordinator.CheckpointDir(1)},
 		History: []*holdfastv1.Checkpoint{{
 			Id: 2, Status: holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED, Retained: true,
-			Acks: []*holdfastv1.SubtaskAck{{SubtaskId: 1, FencingToken: 7, Handles: []*holdfastv1.StateHandle{{Name: "state", File: written}}}},
+			Acks: []*holdfastv1.SubtaskAck{{SubtaskId: 1, FencingToken: 7, Handles: []*holdfastv1.StateHandle{{Name: "state", File: written}, {Name: "table", File: inherited, Shared: true}}}},
 		}},
 	}}}})
 	require.NoError(t, err)
@@ -69,6 +72,15 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 		t.Errorf("it is taken for an orphan: %v", err)
 	}
 	put(written)
+	if err := x.delete(t.Context(), &exportTask{}, m.Deletions()[0]); err == nil || !there() {
+		t.Errorf("a file that the newest checkpoint shares is missing, and the one before is deleted: %v", err)
+	}
+	snap, _ := m.SnapshotOf("job", 2)
+	snap.Spec.StateBackend = &holdfastv1.StateBackend{Name: "rocksdb"}
+	if _, err := x.writeCheckpoint(t.Context(), snap, true); !errors.Is(err, storage.ErrNotFound) {
+		t.Errorf("a checkpoint that lacks a file gets a manifest: %v", err)
+	}
+	put(inherited)
 	if err := x.delete(t.Context(), &exportTask{}, m.Deletions()[0]); err != nil || there() {
 		t.Errorf("the newest checkpoint is to be seen, and the one before is left: %v", err)
 	}

@@ -109,7 +109,7 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 
 // writeNative writes the manifest for the files that hosts have written.
 func (x *Exporter) writeNative(ctx context.Context, to snapshots.Target, snap *coordinator.Snapshot) error {
-	if err := seen(ctx, to.Files, coordinator.WrittenFiles(snap.Checkpoint)); err != nil {
+	if err := seen(ctx, to.Files, coordinator.StateFiles(snap.Checkpoint)); err != nil {
 		return err
 	}
 	return snapshots.WriteNative(ctx, to, snap, x.source(snap))
@@ -123,7 +123,7 @@ func seen(ctx context.Context, s storage.Storage, files []string) error {
 	}
 	for _, f := range files {
 		if _, err := s.Stat(ctx, f); err != nil {
-			return fmt.Errorf("this node cannot see the files that another node wrote; every node must have the same directory there: %w", err)
+			return fmt.Errorf("this node cannot see a file of the checkpoint; every node must have the same directory there: %w", err)
 		}
 	}
 	return nil

@@ -239,7 +239,7 @@ func (x *Exporter) step(ctx context.Context) {
 		x.offer(ctx, exportKey(e), e.Directory, func(try context.Context, t *exportTask) error { return x.export(try, ctx, t, e) })
 	}
 	for _, d := range deletions {
-		if !x.writes(d.JobID, exports) {
+		if !x.writes(d.JobID, exports) && !x.awaitsManifest(d, exports) {
 			x.offer(ctx, taskKey{deleteFiles, d.JobID, 0}, d.Directory, func(ctx context.Context, t *exportTask) error { return x.delete(ctx, t, d) })
 		}
 	}
@@ -258,6 +258,27 @@ func (x *Exporter) step(ctx context.Context) {
 			delete(x.tasks, k)
 		}
 	}
+}
+
+// mostOutdated is the number of subsumed checkpoints that may wait for the manifest of a newer one.
+const mostOutdated = 16
+
+// awaitsManifest reports whether a deletion should wait until the job's newest checkpoint has its manifest, so that the directory always
+// has a checkpoint that can be restored without the log. It does not wait for an export that fails, perhaps for lack of space, or for
+// exports that cannot keep up.
+func (x *Exporter) awaitsManifest(d coordinator.Deletion, exports []coordinator.Export) bool {
+	if t := x.tasks[taskKey{deleteFiles, d.JobID, 0}]; d.All || t != nil && t.cancel != nil {
+		return false
+	}
+	outdated := 0
+	for _, f := range d.Files {
+		if strings.HasSuffix(f, "/") {
+			outdated++
+		}
+	}
+	return outdated <= mostOutdated && slices.ContainsFunc(exports, func(e coordinator.Export) bool {
+		return e.JobID == d.JobID && !e.Savepoint && x.tasks[exportKey(e)].message == ""
+	})
 }
 
 // `writes` reports whether an export that the log no longer lists is still writing the job's files. Those files may be deleted only

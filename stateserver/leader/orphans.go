@@ -37,11 +37,6 @@ func (x *Exporter) collect(ctx context.Context, t *exportTask, d coordinator.Job
 		return err
 	}
 	s := storage.Sub(dir, d.DirectoryID)
-	if d.Kept == nil {
-		if err := x.seesNewest(ctx, d.JobID, d.Directory, d.DirectoryID); err != nil {
-			return err
-		}
-	}
 	named, err := namedByKept(ctx, s, d)
 	if errors.Is(err, storage.ErrNotFound) {
 		t.again = collectEnded // the user has deleted the checkpoint, or this is another directory
@@ -133,6 +128,12 @@ func (x *Exporter) deleteOrphans(ctx context.Context, s storage.Storage, d coord
 			orphans = view.Orphans(d.JobID, names)
 		}
 	})
+	if len(orphans) == 0 {
+		return 0, nil
+	}
+	if err := x.seesNewest(ctx, d.JobID, d.Directory, d.DirectoryID); err != nil {
+		return 0, err
+	}
 	for _, f := range orphans {
 		if err := s.Delete(ctx, f); err != nil {
 			return n, err

@@ -3,6 +3,7 @@ package leader
 import (
 	"context"
 	"errors"
+	"path"
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
@@ -29,9 +30,9 @@ func (x *Exporter) exportSavepoint(ctx, lead context.Context, t *exportTask, e c
 	began := time.Now()
 	pauses := newPauses()
 	for {
-		path, err := x.writeSavepoint(ctx, snap)
+		url, err := x.writeSavepoint(ctx, snap)
 		if err == nil || ctx.Err() != nil || storage.Permanent(err) || time.Since(began) > x.patience {
-			return x.exported(ctx, t, e, path, err, began)
+			return x.exported(ctx, t, e, url, err, began)
 		}
 		pause := pauses.Next()
 		x.log.Warn("a savepoint could not be written; trying again", "job", e.JobID, "checkpoint", e.CheckpointID, "in_seconds", pause.Seconds(), "err", err)
@@ -56,7 +57,10 @@ func (x *Exporter) writeSavepoint(ctx context.Context, snap *coordinator.Snapsho
 		return "", err
 	}
 	defer func() { err = errors.Join(err, sp.Base.Close()) }()
-	return sp.Write(ctx, x.source(snap))
+	if url, err = sp.Write(ctx, x.source(snap)); err != nil {
+		return url, err
+	}
+	return url, x.directories.CheckShared(ctx, sp.Base.URL(), path.Base(url)+"/"+storage.MetadataName)
 }
 
 // tidySavepoint deletes the leftovers of a savepoint once the log has recorded the savepoint's result. The leftovers are the copies
@@ -87,7 +91,7 @@ func (x *Exporter) tidySavepoint(lead context.Context, snap *coordinator.Snapsho
 
 // deleteCut deletes the files that hosts wrote solely for a savepoint. It applies only to a job that has no checkpoint directory.
 func deleteCut(ctx context.Context, base storage.Storage, snap *coordinator.Snapshot) error {
-	if snap.Spec.Checkpoint.GetDirectory() != "" || len(coordinator.WrittenFiles(snap.Checkpoint)) == 0 {
+	if snap.Spec.Checkpoint.GetDirectory() != "" || len(coordinator.StateFiles(snap.Checkpoint)) == 0 {
 		return nil
 	}
 	_, _, err := storage.DeleteOwn(ctx, storage.Sub(base, snap.JobID), storage.CheckpointDir(snap.Checkpoint.Id), snapshots.IsJobFile)

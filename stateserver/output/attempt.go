@@ -178,7 +178,7 @@ func (o *Attempt) Append(seq uint64, sink, bytes int, b *holdfastv1.OutputBatch)
 			return
 		}
 		if err := o.spool.Append(sink, b); err != nil {
-			o.fail(spoolError(err))
+			o.failSpool(err)
 			return
 		}
 		crashpoint.Hit(crashpoint.SpoolWritten)
@@ -193,7 +193,7 @@ func (o *Attempt) Cut(checkpoint uint64, dataTimes map[string]*int64) {
 	o.submit(0, func() {
 		o.cut, o.cutTimes = checkpoint, dataTimes
 		if err := o.spool.Cut(checkpoint); err != nil && !o.broken {
-			o.fail(spoolError(err))
+			o.failSpool(err)
 		}
 	})
 }
@@ -208,7 +208,7 @@ func (o *Attempt) Completed(checkpoint uint64) {
 			err = fmt.Errorf("checkpoint %d is completed, but this node does not know where the output of that checkpoint ends", checkpoint)
 		}
 		if err != nil && !o.broken {
-			o.fail(spoolError(err))
+			o.failSpool(err)
 		}
 		o.measure()
 	})
@@ -252,9 +252,11 @@ func (o *Attempt) fail(e *holdfastv1.Error) {
 	o.Failed(e)
 }
 
-func spoolError(err error) *holdfastv1.Error {
-	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL,
-		"the host cannot keep the output of the attempt: "+err.Error()+"; look at the disk of state.directory")
+// failSpool ends the attempt because of an error of its spool.
+func (o *Attempt) failSpool(err error) {
+	o.spools.writeFailed(o.JobID, err)
+	o.fail(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INTERNAL,
+		"the host cannot keep the output of the attempt: "+err.Error()+"; look at the disk of state.directory"))
 }
 
 // `bounds` returns the limits on the output that the subtask may put into the log.

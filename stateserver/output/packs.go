@@ -98,6 +98,9 @@ func (w *publication) pack(ctx context.Context, entries []*holdfastv1.OutputUnit
 	if err != nil {
 		return err
 	}
+	if err := w.p.directories.CheckShared(ctx, base, h.Path); err != nil {
+		return err
+	}
 	_, records, _ := coordinator.Backlog(entries)
 	h.Tail = "" // the index has a hash of its own
 	return w.record(ctx, &internalv1.RecordSink{What: &internalv1.RecordSink_Packed{Packed: &holdfastv1.OutputUnit{

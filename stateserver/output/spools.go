@@ -46,6 +46,8 @@ type SpoolConfig struct {
 	Changed func()
 	// Disk is asked for room before each write; it may be nil.
 	Disk *diskspace.Guard
+	// WriteFailed is given each error with which the output of a job could not be written.
+	WriteFailed func(job string, err error)
 }
 
 // Spools holds the spools of this node, where output waits for its checkpoint.
@@ -57,6 +59,7 @@ type Spools struct {
 	limit       int64
 	changed     func()
 	disk        *diskspace.Guard
+	writeFailed func(job string, err error)
 
 	mu  sync.Mutex
 	all map[*Attempt]bool
@@ -66,7 +69,7 @@ type Spools struct {
 func NewSpools(node Node, directories *jobfiles.Directories, log *slog.Logger, cfg SpoolConfig) (*Spools, error) {
 	p := &Spools{
 		node: node, directories: directories, log: log, dir: filepath.Join(cfg.StateDir, "sink.spool"), limit: cfg.Bytes, changed: cfg.Changed, disk: cfg.Disk,
-		all: map[*Attempt]bool{},
+		writeFailed: cfg.WriteFailed, all: map[*Attempt]bool{},
 	}
 	if p.limit <= 0 {
 		p.limit = defaultSpoolBytes

@@ -119,11 +119,12 @@ func (o *Attempt) cannotWrite(ctx context.Context, checkpoint uint64, err error)
 			"the output of one checkpoint does not fit into the log: "+err.Error())
 		o.submit(0, func() { o.fail(e) })
 	case errors.As(err, &s):
+		o.spools.writeFailed(o.JobID, err)
 		jobfiles.AbortCheckpoint(ctx, o.spools.node, o.JobID, checkpoint, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STORAGE_UNAVAILABLE, "the output could not be written: "+err.Error()))
 	case errors.Is(err, errOutputRefused):
 		jobfiles.AbortCheckpoint(ctx, o.spools.node, o.JobID, checkpoint, coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_CHECKPOINT_FAILED, err.Error()))
 	default:
-		o.submit(0, func() { o.fail(spoolError(err)) })
+		o.submit(0, func() { o.failSpool(err) })
 	}
 }
 

@@ -146,7 +146,7 @@ func copyFiles(r *rig, _ int) *job {
 
 // submit starts a SQL job that copies the table a to the table b.
 func (r *rig) submit(j *job, tables string) {
-	r.c.CommandLine().Must("sql", "--name", j.name, "-c", tables+"INSERT INTO b SELECT id FROM a", "--set", "execution.checkpointing.dir="+r.c.CheckpointDir("job"))
+	r.c.CommandLine().Must("sql", "--name", j.name, "-c", tables+"INSERT INTO b SELECT id FROM a", "--set", "execution.checkpointing.dir="+r.directory())
 }
 
 // copyAfterLogin copies a topic in SQL, from an embedded broker at which each node logs in under its own name.

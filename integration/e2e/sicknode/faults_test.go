@@ -3,7 +3,10 @@
 package sicknode
 
 import (
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -19,6 +22,7 @@ const (
 	ownDisks
 	ownLogDisks
 	ownMounts
+	ownPaths
 )
 
 // A fault strikes one node for good.
@@ -57,7 +61,18 @@ var faults = []fault{
 	{"service-refuses", ownGroups, []string{"SERVICE"}, func(r *rig, node int) { r.filter(node, "reject with tcp reset", r.service) }},
 	{"disk-full", ownDisks, []string{"DISK"}, func(r *rig, node int) { r.disks[node].Fill() }},
 	{"disk-hangs", ownDisks, []string{"DISK"}, (*rig).hangDisk},
-	{"log-hangs", ownLogDisks, []string{"UNREACHABLE"}, (*rig).hangDisk},
+	{"log-hangs", ownLogDisks, []string{"DISK"}, (*rig).hangDisk},
+	{"disk-emptied", ownPaths, []string{"DISK"}, func(r *rig, node int) {
+		state := filepath.Join(homeOf(r.c.Node(node)), "state")
+		require.NoError(r.t, errors.Join(os.Rename(state, state+"-away"), os.Mkdir(state, 0o700)))
+	}},
+	{"storage-missing", ownPaths, ofStorage, func(r *rig, node int) { require.NoError(r.t, os.Remove(mountOf(r.c.Node(node)))) }},
+	{"storage-emptied", ownPaths, ofStorage, func(r *rig, node int) { r.cover(node, r.t.TempDir()) }},
+	{"storage-copied", ownPaths, ofStorage, func(r *rig, node int) {
+		stale := r.t.TempDir()
+		r.c.Until("a moment in which no file vanishes", func() error { return run("cp", "-a", mountOf(r.c.Node(node))+"/.", stale) })
+		r.cover(node, stale)
+	}},
 	{"no-descriptors", nothing, []string{"LIMIT", "UNREACHABLE"}, func(r *rig, node int) {
 		require.NoError(r.t, run("prlimit", "--pid", fmt.Sprint(r.c.Pid(node)), "--nofile=3"))
 	}},

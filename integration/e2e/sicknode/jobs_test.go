@@ -33,7 +33,9 @@ type job struct {
 	check func(n int64)
 
 	sent, seen atomic.Int64
-	mu         sync.Mutex
+	// `sending` is held while an input is written.
+	sending sync.Mutex
+	mu      sync.Mutex
 	// `commits` has the times at which the output grew.
 	commits []time.Time
 }
@@ -65,7 +67,7 @@ func program(language string) workload {
 		j, in, out := r.topics(key, func(n int64) string { return fmt.Sprint(key(n), "=", n/10+1) })
 		path, args := found[0].Operator()
 		args = append(args, "--job", j.name, "--bootstrap-servers", r.service, "--topic", in, "--checkpoint-interval", "1000",
-			"--backend", "filesystem", "--checkpoint-dir", r.c.CheckpointDir("job"), "--sink", "exactly-once", "--output-topic", out)
+			"--backend", "filesystem", "--checkpoint-dir", r.directory(), "--sink", "exactly-once", "--output-topic", out)
 		harness.StartProgram(r.t, path, args, r.c.Addresses(first), "HOLDFAST_EXECUTION_CHECKPOINTING_DATA_INLINE_THRESHOLD=1 bytes")
 		return j
 	}}
@@ -78,7 +80,7 @@ func script(r *rig, _ int) *job {
 	const table = "CREATE FOREIGN TABLE %s (id bigint) SERVER bus OPTIONS (topic '%s', format 'json');"
 	text := fmt.Sprintf(`CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s');`, r.service) +
 		fmt.Sprintf(table, "a", in) + fmt.Sprintf(table, "b", out) + "INSERT INTO b SELECT id FROM a"
-	r.c.CommandLine().Must("sql", "--name", j.name, "-c", text, "--set", "execution.checkpointing.dir="+r.c.CheckpointDir("job"), "--set", smallFiles+"=1 bytes")
+	r.c.CommandLine().Must("sql", "--name", j.name, "-c", text, "--set", "execution.checkpointing.dir="+r.directory(), "--set", smallFiles+"=1 bytes")
 	return j
 }
 
@@ -124,7 +126,7 @@ func view(parallelism string) func(*rig, int) *job {
 		r.service, r.database = db.Address, db
 		db.Query(r.t, "CREATE TABLE events (id bigint PRIMARY KEY)")
 		r.c.CommandLine().Must("sql", "serve", "-p", parallelism, "--database", db.URL(), "--password", "${file:pg}",
-			"--set", "execution.checkpointing.dir="+r.c.CheckpointDir("job"), "--set", smallFiles+"=1 bytes")
+			"--set", "execution.checkpointing.dir="+r.directory(), "--set", smallFiles+"=1 bytes")
 		db.Query(r.t, "SELECT holdfast.create_view('totals', $$"+query+"$$)")
 		db.Query(r.t, "SELECT holdfast.wait('totals', '1 min')")
 		writer, reader := r.connect(db), r.connect(db)
@@ -170,11 +172,10 @@ func (r *rig) flow(j *job) (finish func()) {
 	})
 	sender.Go(func() {
 		for ; sending.Err() == nil; <-time.After(sendEvery) {
-			if err := j.send(reading, j.sent.Load()); err != nil {
+			if err := j.sendNext(reading); err != nil {
 				r.t.Errorf("the input cannot be written: %v", err)
 				return
 			}
-			j.sent.Add(1)
 		}
 	})
 	reader.Go(func() {
@@ -192,6 +193,25 @@ func (r *rig) flow(j *job) (finish func()) {
 		r.awaitOutput(j, j.sent.Load())
 		j.check(j.sent.Load())
 	}
+}
+
+func (j *job) sendNext(ctx context.Context) error {
+	j.sending.Lock()
+	defer j.sending.Unlock()
+	err := j.send(ctx, j.sent.Load())
+	if err == nil {
+		j.sent.Add(1)
+	}
+	return err
+}
+
+// holdInput stops the input until `resume` is called, and waits until all output is published.
+func (r *rig) holdInput(j *job) (resume func()) {
+	j.sending.Lock()
+	resume = sync.OnceFunc(j.sending.Unlock)
+	r.t.Cleanup(resume)
+	r.awaitOutput(j, j.sent.Load())
+	return resume
 }
 
 // awaitOutput waits until the output has the first n inputs.

@@ -35,7 +35,7 @@ func applies(w workload, role string, f fault) bool {
 	case role == agent:
 		return !isSQL && f.needs == nothing
 	case role == leader:
-		return f.needs == nothing || f.name == "storage-read-only" || isView && strings.HasPrefix(f.name, "service")
+		return f.needs == nothing || strings.HasPrefix(f.name, "storage") || isView && strings.HasPrefix(f.name, "service")
 	}
 	return true
 }

@@ -3,6 +3,7 @@
 package sicknode
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -21,8 +22,9 @@ func TestMain(m *testing.M) { os.Exit(harness.Run(m)) }
 
 // rig is a cluster whose nodes are prepared for one kind of fault.
 type rig struct {
-	t testing.TB
-	c *harness.Cluster
+	t     testing.TB
+	c     *harness.Cluster
+	needs need
 	// `disks` has the state directories or the data directories, if the fault needs them.
 	disks []*harness.Disk
 	// firstGroup is the group id of the first node, by which a packet filter tells the nodes apart.
@@ -41,7 +43,7 @@ var rigs atomic.Int32
 
 func newRig(t testing.TB, f fault) *rig {
 	const mostNodes, mostRigs = 4, 250
-	r := &rig{t: t, firstGroup: 1_000_000 + (os.Getpid()%1_000_000*mostRigs+int(rigs.Add(1))%mostRigs)*mostNodes}
+	r := &rig{t: t, needs: f.needs, firstGroup: 1_000_000 + (os.Getpid()%1_000_000*mostRigs+int(rigs.Add(1))%mostRigs)*mostNodes}
 	for i := 0; i < 3 && f.needs == ownDisks; i++ {
 		r.disks = append(r.disks, harness.HangingDisk(t))
 	}
@@ -50,7 +52,12 @@ func newRig(t testing.TB, f fault) *rig {
 		r.disks = append(r.disks, harness.HangingDisk(t))
 		dataDirs[i] = r.disks[i].Dir()
 	}
-	r.c = harness.Processes(t, harness.Options{Proxied: f.needs == proxies, Files: true, DataDirs: dataDirs, Launcher: func(n harness.Node) []string {
+	var roots []string
+	if f.needs == ownPaths {
+		roots = []string{ownRoot}
+	}
+	shared := t.TempDir()
+	r.c = harness.Processes(t, harness.Options{Proxied: f.needs == proxies, Files: true, DataDirs: dataDirs, Roots: roots, Launcher: func(n harness.Node) []string {
 		writeSecret(t, n, "pg", postgrestest.Password)
 		words := []string{"env", "HOLDFAST_SINK_SECRETS_DIRECTORY=" + secretsOf(n)}
 		switch f.needs {
@@ -58,6 +65,11 @@ func newRig(t testing.TB, f fault) *rig {
 			return append(words, "HOLDFAST_STATE_DIRECTORY="+r.disks[n.Index].Dir())
 		case ownGroups:
 			return append(words, "setpriv", "--pdeathsig", "keep", "--keep-groups", "--regid", fmt.Sprint(r.firstGroup+n.Index))
+		case ownPaths:
+			if err := os.Mkdir(homeOf(n), 0o700); err == nil { // the first start
+				require.NoError(t, os.Symlink(shared, mountOf(n)))
+			}
+			return append(words, "env", "--chdir", homeOf(n), "HOLDFAST_STATE_DIRECTORY="+homeOf(n)+"/state", "HOLDFAST_EXECUTION_CHECKPOINTING_DIR="+ownRoot)
 		case ownMounts:
 			return append(words, "unshare", "--mount", "sh", "-c", `mount --bind "$0" "$0" && exec "$@"`, checkpoints(n))
 		default:
@@ -65,6 +77,29 @@ func newRig(t testing.TB, f fault) *rig {
 		}
 	}})
 	return r
+}
+
+// directory returns the URL of the jobs' checkpoint directory.
+func (r *rig) directory() string {
+	if r.needs == ownPaths {
+		return ownRoot
+	}
+	return r.c.CheckpointDir("job")
+}
+
+// ownRoot is one URL that leads each node to its own link, mountOf. Changing that link acts like a mount, and needs no root.
+const ownRoot = "file:///proc/self/cwd/mount"
+
+func homeOf(n harness.Node) string { return n.DataDir + "-home" }
+
+func mountOf(n harness.Node) string { return filepath.Join(homeOf(n), "mount") }
+
+// cover shows a node another directory at ownRoot, and returns the one that it had.
+func (r *rig) cover(node int, dir string) (covered string) {
+	link := mountOf(r.c.Node(node))
+	covered, err := os.Readlink(link)
+	require.NoError(r.t, errors.Join(err, os.Symlink(dir, link+".new"), os.Rename(link+".new", link)))
+	return covered
 }
 
 // checkpoints returns the path of the directory that has the checkpoints of all jobs.
