@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -75,7 +76,10 @@ func (x *submission) shortenedTopic(ctx context.Context, o *planv1.Operator) (st
 	if err != nil {
 		return "", err
 	}
-	splits, err := src.DiscoverSplits(ctx, source.DiscoverOptions{ResolveOffsets: true})
+	splits, err := src.DiscoverSplits(ctx, source.DiscoverOptions{ResolveOffsets: true, Logger: slog.New(slog.DiscardHandler)})
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = fmt.Errorf("its server has not answered within %s; try again when it does", discoveryLimit)
+	}
 	for _, split := range splits {
 		if split.StartOffset > 0 && connectorOf(o).GetName() == "kafka" {
 			return split.Topic, err

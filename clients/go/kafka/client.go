@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -63,6 +64,7 @@ func (t *trouble) lasts(long time.Duration) bool {
 
 // newClient creates a client without connecting.
 func (s *Source) newClient(log *slog.Logger) (*client, error) {
+	log = cmp.Or(log, slog.Default())
 	k, err := s.connect(log)
 	if err != nil {
 		return nil, err

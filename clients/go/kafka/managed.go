@@ -2,6 +2,7 @@ package kafka
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ import (
 
 // prepare creates the topic if the job manages it, and checks that the topic is suitable for connecting two parts of a job.
 func (s *topicSource) prepare(ctx context.Context, options source.DiscoverOptions) error {
-	log := options.Logger
+	log := cmp.Or(options.Logger, slog.Default())
 	c, err := s.newClient(log)
 	if err != nil {
 		return err
