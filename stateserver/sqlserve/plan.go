@@ -35,6 +35,9 @@ func (s *Views) Plan(ctx context.Context, v pgdeclare.View, beside []*planv1.Pla
 		p, err = s.planWithInputs(ctx, own, v)
 		return err
 	})
+	if err == nil {
+		err = pgdeclare.CheckLogin(ctx, s.Registry.Conn(), v.ID, v.Owner)
+	}
 	if err != nil {
 		return plan.Addition{}, err
 	}

@@ -108,15 +108,15 @@ func (c *commit) callProxy(ctx context.Context, args [][]byte) error {
 	case err != nil:
 		return err
 	case now.Version != c.state.Version:
-		return refusal("the code of its table has altered the job's session")
+		return denial("the code of its table has altered the job's session")
 	case now.Deferring != c.state.Deferring:
-		return refusal(fmt.Sprintf("a deferrable trigger or constraint of %s could run as the job's user; make it NOT DEFERRABLE", now.Deferring))
+		return denial(fmt.Sprintf("a deferrable trigger or constraint of %s could run as the job's user; make it NOT DEFERRABLE", now.Deferring))
 	}
 	return nil
 }
 
-// refusal returns the error that the server has for the same cause during a REFRESH.
-func refusal(message string) error {
+// denial returns the error that the server has for the same cause during a REFRESH.
+func denial(message string) error {
 	return &pgconn.PgError{Severity: "ERROR", Code: pgquery.NoPrivilege, Message: message}
 }
 

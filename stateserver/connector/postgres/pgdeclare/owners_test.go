@@ -87,35 +87,6 @@ func forgeries(r *rig) {
 	r.expectDiverged(View{ID: "a_00000000", Token: before.Token}, "clear")
 }
 
-// D11
-func logins(r *rig) {
-	r.addOverloads()
-	r.must(`CREATE TABLE letters (reader name); ALTER TABLE letters ENABLE ROW LEVEL SECURITY; CREATE POLICY own ON letters USING (reader = current_user);
-		CREATE FUNCTION me() RETURNS name SECURITY DEFINER LANGUAGE plpgsql AS 'BEGIN RETURN SESSION_USER; END';
-		CREATE VIEW by_login AS SELECT * FROM orders WHERE country = session_user; GRANT SELECT ON letters, by_login TO alice;
-		SELECT holdfast.create_view('jobs_own', 'TABLE by_login')`)
-	r.as("alice").must(`CREATE FUNCTION unread() RETURNS bigint LANGUAGE plpgsql AS 'BEGIN RETURN (SELECT count(*) FROM letters); END';
-		SELECT holdfast.create_view(name, query) FROM (VALUES ('direct', 'TABLE letters'), ('hidden', 'SELECT unread()'),
-			('dynamic', $$SELECT query_to_xml('TABLE letters', true, true, '')$$), ('viewing', 'TABLE by_login'), ('calling', 'SELECT me()'),
-			('unrelated', 'SELECT id, session_user AS who FROM orders')) views (name, query)`)
-	expect := func(want string, names ...string) {
-		r.t.Helper()
-		for _, name := range names {
-			if got := r.view(name).Problem; !strings.HasPrefix(got, want) || want == "" && got != "" {
-				r.t.Errorf("%s: got the problem %q, want %q", name, got, want)
-			}
-		}
-	}
-	expect("", "direct", "hidden", "dynamic", "unrelated", "jobs_own")
-	expect("the view public.by_login depends on session_user", "viewing")
-	expect("a function that the query calls depends on session_user", "calling")
-	for _, login := range []string{"session_user", `"session_user"()`, "me()"} {
-		r.must("ALTER POLICY own ON letters USING (reader = " + login + ")")
-		expect("the policy own on public.letters depends on session_user", "direct", "hidden", "dynamic")
-		expect("", "unrelated")
-	}
-}
-
 // D13
 func plainTables(r *rig) {
 	r.addOverloads()

@@ -26,14 +26,14 @@ func TestDeclared(t *testing.T) {
 	server.Query(t, fmt.Sprintf(`RESET ROLE; CREATE USER alice PASSWORD '%s' ROLE app; CREATE USER bob PASSWORD '%[1]s';
 		GRANT ALL ON SCHEMA public TO PUBLIC; SET ROLE app;
 		CREATE TABLE orders (id int PRIMARY KEY, country text, cents numeric); INSERT INTO orders VALUES (1, 'de', 10), (2, 'de', 5), (3, 'fr', 7);
-		GRANT SELECT ON orders TO alice, bob; %s GRANT CREATE ON SCHEMA holdfast TO alice, bob`, postgrestest.Password, Script()))
+		%s GRANT SELECT ON orders TO alice, bob; GRANT CREATE ON SCHEMA holdfast TO alice, bob`, postgrestest.Password, Script()))
 	for name, run := range map[string]func(*rig){
 		"Install": installing, "Life": life, "BadInput": badInput, "Names": oddNames, "Replace": replacing, "Tokens": tokens, "Damage": damage,
 		"Drop": dropping, "Dumps": dumps, "Writes": writes, "RandomWrites": randomWrites, "LargeWrites": largeWrites, "Status": status, "Wait": waiting,
 		"Adopt": adopting, "AdoptRefusals": adoptionRefusals, "Callers": callers, "Triggers": triggers, "Forgeries": forgeries,
 		"Logins": logins, "ForeignKeys": foreignKeys, "OthersObjects": othersObjects, "DumpingRoles": dumpingRoles, "Effects": effects,
 		"Updates": updates, "PlainTables": plainTables, "UntrustedRoles": untrustedRoles, "NullInDomain": nullInDomain, "Obstacles": obstacles,
-		"Pace": pacing, "OnDemand": onDemand, "Mentions": mentions,
+		"Pace": pacing, "OnDemand": onDemand, "Mentions": mentions, "IndirectLogins": indirectLogins,
 	} {
 		t.Run(name, func(t *testing.T) { run(newRig(t, server, strings.ToLower(name), "shop")) })
 	}

@@ -20,7 +20,7 @@ import (
 )
 
 // version must grow with each release that changes the SQL files. A version only adds to the earlier ones, so older nodes can use it.
-const version = 2
+const version = 3
 
 //go:embed sql/*.sql
 var files embed.FS
@@ -28,7 +28,7 @@ var files embed.FS
 // topics has the files that install.sql includes. Views and functions in the language SQL must follow what they use.
 var topics = []string{
 	"names", "owners", "guard", "declarations", "updates", "rows", "changes", "plain", "attachments", "views", "adoption", "pace", "mentions",
-	"job", "status", "wait", "interface",
+	"logins", "job", "status", "wait", "interface",
 }
 
 // Script returns one statement that installs or migrates the schema holdfast. It leaves a newer version alone.

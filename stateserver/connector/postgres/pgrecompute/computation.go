@@ -79,6 +79,9 @@ func (c *computation) run(ctx context.Context) error {
 	if err := c.materialize(ctx); err != nil {
 		return err
 	}
+	if err := c.checkLogin(ctx); err != nil {
+		return err
+	}
 	if err = c.fetch(ctx); err != nil {
 		c.result.rows = nil
 	}
@@ -159,6 +162,13 @@ func (c *computation) declare(ctx context.Context) error {
 		return errYielded
 	}
 	return err
+}
+
+// checkLogin discards a result that the view's owner might not have got.
+func (c *computation) checkLogin(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, askLimit)
+	defer cancel()
+	return pgdeclare.CheckLogin(ctx, c.pg, c.result.declaration, c.result.query.Owner)
 }
 
 // fetch emits the differences between the cursor's rows and the job's.

@@ -32,8 +32,10 @@ type result struct {
 	index    int
 	relation *planv1.Relation
 	query    Query
-	periodic bool
-	watched  []catalog.Name
+	// `declaration` is the ID of a declared view, or empty.
+	declaration string
+	periodic    bool
+	watched     []catalog.Name
 
 	// The query was last analyzed at analyzedAt, when its `objects` had the `fingerprint`.
 	objects     objects
@@ -54,6 +56,7 @@ func newResult(plan *planv1.Source, index int, memory *budget.Buffer) *result {
 	}
 	q := all.Queries[place]
 	r := &result{index: index, relation: plan.Relations[index], periodic: q.Periodic != "", memory: memory}
+	r.declaration = q.Declaration.GetId()
 	r.query = Query{catalog.Query{Text: q.Text, Settings: all.Settings}, q.Declaration.GetOwner()}
 	r.query.Names = lists.Map(r.columns(), (*planv1.Column).GetName)
 	r.query.Setup = lists.Map(q.Definitions, func(i uint32) string { return all.Definitions[i] })

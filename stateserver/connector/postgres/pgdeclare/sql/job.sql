@@ -9,46 +9,8 @@ BEGIN
     );
 END $$;
 
--- Reports whether a policy or a rule asks for session_user, in its `tree` or in a function that the role `trusted` does not own.
--- The numbers stand for that keyword, and for the function of the same name.
-CREATE OR REPLACE FUNCTION holdfast.asks_for_login(class oid, object oid, tree text, trusted oid) RETURNS boolean
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-BEGIN
-    RETURN coalesce(tree ~ 'SQLVALUEFUNCTION :op 12 |:funcid 746 ', false) OR EXISTS (
-        SELECT FROM pg_depend JOIN pg_proc f ON f.oid = refobjid
-        WHERE classid = class AND objid = object AND refclassid = 'pg_proc'::regclass AND NOT pg_has_role(trusted, proowner, 'USAGE')
-            AND concat(prosrc, to_json(f) ->> 'prosqlbody') ~* 'session_user|SQLVALUEFUNCTION :op 12 ');
-END $$;
-
--- A proxy changes current_user, but session_user stays the job's login, which may see more than the owner (rule D11).
--- `reached` has the relations that a query reads, and `policies` all those that ask for session_user.
-CREATE OR REPLACE FUNCTION holdfast.login_problem(reached oid[], policies oid[], reader oid) RETURNS text
-LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp AS $$
-DECLARE
-    culprit text;
-    reads_any boolean;
-BEGIN
-    SELECT min(CASE WHEN owned THEN 'a function that the query calls' ELSE 'the view ' || ev_class::regclass END) INTO culprit
-    FROM pg_rewrite r, pg_has_role(reader, holdfast.owner_of(ev_class::regclass)::oid, 'USAGE') owned
-    WHERE ev_class = ANY (reached) AND rulename = '_RETURN' AND (SELECT relkind = 'v' FROM pg_class WHERE oid = ev_class)
-        AND holdfast.asks_for_login(r.tableoid, r.oid, CASE WHEN NOT owned THEN ev_action::text END, reader);
-    IF culprit IS NULL AND policies <> '{}' THEN
-        -- The catalog does not say which tables a function reads.
-        reads_any := EXISTS (
-            SELECT FROM pg_rewrite, regexp_matches(ev_action::text, ':(?:funcid|opfuncid|aggfnoid|winfnoid) ([0-9]+)', 'g') used, pg_proc f
-            WHERE ev_class = ANY (reached) AND f.oid = used[1]::oid AND (f.oid >= 16384 OR proname ~ '_to_xml|^ts_(stat|rewrite)$'));
-        SELECT min(format('the policy %I on %s', polname, polrelid::regclass)) INTO culprit
-        FROM pg_policy p JOIN pg_class t ON t.oid = polrelid
-        WHERE p.oid = ANY (policies) AND relrowsecurity AND (relforcerowsecurity OR NOT pg_has_role(reader, relowner, 'USAGE'))
-            AND (t.oid = ANY (reached) OR reads_any AND has_any_column_privilege(reader, t.oid, 'SELECT'));
-    END IF;
-    RETURN culprit || ' depends on session_user, which would be the user of "holdfast sql serve" and not the owner of the view; use current_user there';
-END $$;
-
 CREATE OR REPLACE FUNCTION holdfast.list() RETURNS json
 LANGUAGE plpgsql STABLE SET search_path = pg_catalog, pg_temp SET jit = off SET enable_seqscan = off AS $$
-DECLARE
-    policies oid[] := ARRAY(SELECT oid FROM pg_policy WHERE polcmd IN ('r', '*') AND holdfast.asks_for_login(tableoid, oid, polqual::text, 0::oid));
 BEGIN
     RETURN (SELECT json_agg(json_build_object(
         'id', id, 'relation', relation::oid, 'schema', schema, 'name', name, 'owner', owner_name, 'token', token, 'options', options,
@@ -60,7 +22,7 @@ BEGIN
                 format('the user of "holdfast sql serve" must have the privileges of the owner; run: GRANT %s TO %I', owner, current_user)
             WHEN NOT current_setting('is_superuser')::boolean AND NOT has_database_privilege(owner, current_database(), 'TEMPORARY') THEN
                 format('its code runs through a temporary function of its owner; run: GRANT TEMPORARY ON DATABASE %I TO %s', current_database(), owner)
-            ELSE holdfast.login_problem(relations, policies, owner::oid)
+            ELSE holdfast.login_problem(definition::oid, owner::oid, options)
             END) ORDER BY id COLLATE "C")
     FROM holdfast.declarations, pg_get_userbyid(owner) owner_name, LATERAL (
         WITH RECURSIVE walk (reached, is_view) AS (
@@ -72,7 +34,7 @@ BEGIN
                     AND refclassid = 'pg_class'::regclass) named
             WHERE is_view
         )
-        SELECT array_agg(reached) AS relations, array_agg(reached) FILTER (WHERE NOT is_view) AS reads,
+        SELECT array_agg(reached) FILTER (WHERE NOT is_view) AS reads,
             string_agg(holdfast.access_doubt(reached, owner::oid), ' ' ORDER BY reached) FILTER (WHERE is_view AND owner_name <> current_user) AS doubts
         FROM walk) inputs);
 END $$;
