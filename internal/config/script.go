@@ -39,4 +39,8 @@ var ScriptKeys = []*Key{
 		Name: "sql.recompute.timeout", Type: "duration", Default: "1 h", Min: "1 s",
 		About: "Timeout of one run of a recomputed view.",
 	},
+	{
+		Name: "holdfast.subscribers", Type: "text", Derived: "none",
+		About: "`ready` confirms that [the database's subscribers](reference/sql-views.md#subscribers) have the job's tables.",
+	},
 }

@@ -13,7 +13,9 @@ func (x *submission) beginClaims(ctx context.Context, next *stored, continued bo
 	for _, gate := range next.operators(writesDatabase) {
 		registry, err := x.registry(ctx, next, gate)
 		if err == nil {
-			x.warnOfSubscribers(ctx, registry)
+			if err := x.spareSubscribers(ctx, registry, next, gate); err != nil {
+				return nil, err
+			}
 			err = registry.BeginClaim(ctx, x.before == nil && !continued)
 		}
 		switch {
@@ -27,14 +29,6 @@ func (x *submission) beginClaims(ctx context.Context, next *stored, continued bo
 		}
 	}
 	return claims, nil
-}
-
-func (x *submission) warnOfSubscribers(ctx context.Context, registry *postgres.Registry) {
-	publications, _ := registry.PublicationsOfAll(ctx) // the claim reports a database that is away
-	for _, name := range publications {
-		x.warnf("the publication %s has all tables, so it gets this job's results and the tables holdfast_* too, and a subscriber that lacks one stops; "+
-			"publish the tables by their names, or create these on the subscribers", name)
-	}
 }
 
 func (x *submission) commitClaims(ctx context.Context, claims []*postgres.Registry) {

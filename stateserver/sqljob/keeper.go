@@ -128,7 +128,7 @@ func (k *keeper) forget() {
 
 // turnTo begins with a generation. While the script stays, so do the connections, or the views would look stopped for a moment.
 func (k *keeper) turnTo(d *holdfastv1.JobDescription) (err error) {
-	next := generation{jobID: d.GetSummary().GetJobId(), plan: maintaining(d.GetSpec())}
+	next := generation{jobID: d.GetSummary().GetJobId(), plan: maintaining(d.GetSpec()), visit: visit{exposures: map[string]string{}}}
 	if next.plan != nil {
 		next.builds = next.plan.builds()
 		next.distrust = next.plan.distrust()

@@ -58,6 +58,9 @@ func ownerOf(node Node, job string, s *stored, o *planv1.Operator) postgres.Owne
 	if owner.Serves { // one job has all declared views
 		owner.Results = []*planv1.Result{{Schema: "holdfast", Name: "views", Owned: true}}
 	}
+	for _, source := range s.operators(func(o *planv1.Operator) bool { return o.GetSource() != nil }) {
+		owner.Sources = append(owner.Sources, connectorOf(source).GetProperties())
+	}
 	for _, source := range s.operators(readsDatabase) {
 		owner.Slots = append(owner.Slots, pgsource.NameOf(connector.Owner{ClusterID: owner.Cluster, JobName: job, OperatorUID: source.Uid}))
 	}

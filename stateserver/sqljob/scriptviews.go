@@ -7,9 +7,8 @@ import (
 	"slices"
 	"time"
 
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
@@ -92,15 +91,10 @@ func (s *scriptViews) plan(ctx context.Context, v pgdeclare.View, _ []*planv1.Pl
 }
 
 func (s *scriptViews) tell(ctx context.Context, visits bool) error {
-	views := map[string]*holdfastv1.ViewStatus{}
-	var states []string
-	for i, v := range s.k.report.Views {
-		views[v.ID] = s.k.viewStatus(i)
-		states = append(states, v.State)
-	}
+	states := lists.Map(s.k.report.Views, func(v supervisor.ViewReport) string { return v.State })
 	if visits || !slices.Equal(states, s.told) {
 		s.told = states
-		s.k.tellOwners(ctx, views)
+		s.k.tellOwners(ctx, s.k.report.Views)
 	}
 	return nil
 }

@@ -77,6 +77,9 @@ func (x *submission) install(ctx context.Context, s *stored) (err error) {
 		return err
 	}
 	registry, err := x.registry(ctx, s, s.buildGate())
+	if err == nil && x.confirms {
+		err = registry.ConfirmSubscribers(ctx)
+	}
 	if err != nil {
 		return err
 	}

@@ -146,9 +146,10 @@ func (s *servedViews) tell(ctx context.Context, visits bool) error {
 	all := []pgdeclare.Status{}
 	for i, v := range k.report.Views {
 		shown := k.viewStatus(i)
+		why := k.storable(ctx, k.plan.buildGate().Uid, s.forOwner(ctx, k.wanted[i], v))
 		all = append(all, pgdeclare.Status{
 			ID: v.ID, Version: v.Version, Token: v.Token, Build: v.Build.ID, Follows: v.Build.Follows, Behind: v.Behind,
-			Mode: shown.Mode, Reason: shown.ModeReason, State: v.State, Error: s.forOwner(ctx, k.wanted[i], v).For(v.Name),
+			Mode: shown.Mode, Reason: shown.ModeReason, State: v.State, Error: why.For(v.Name),
 		})
 	}
 	if reflect.DeepEqual(all, s.told) {

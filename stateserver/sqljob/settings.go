@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcompute"
 )
 
@@ -44,7 +45,7 @@ var defaultSettings = map[string]string{
 // ownKeys has the settings that programs do not have. The planner has checked the mode and the time to live.
 var ownKeys = []string{
 	maxPairsKey, independentKey, delegateTimeoutKey, shareKey, intervalKey, timeoutKey, keepHistoryKey, formsKey, letterPathKey,
-	bind.ModeSetting, bind.TimeToLiveSetting,
+	bind.ModeSetting, bind.TimeToLiveSetting, postgres.Confirmation,
 }
 
 // jobSettings are the settings of a job.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
+	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -25,13 +26,15 @@ type visit struct {
 	// `lock` is what an overdue commit waits for. lockHolders has the processes that lock the tables of single views.
 	lock        cause.Cause
 	lockHolders map[string]string
+	// `exposures` has the answers of the databases that have been asked who reads the status, by their gates.
+	exposures map[string]string
 }
 
 // attendAll shows each database that the job runs, and hears its findings. `d` may be nil.
 func (k *keeper) attendAll(ctx context.Context, d *holdfastv1.JobDescription) {
 	ctx, cancel := context.WithTimeout(ctx, visitLimit)
 	defer cancel()
-	k.visit = visit{lockHolders: k.lockHolders}
+	k.visit = visit{lockHolders: k.lockHolders, exposures: map[string]string{}}
 	for _, gate := range k.plan.operators(writesDatabase) {
 		switch err := k.attend(ctx, gate); {
 		case err == nil:
@@ -97,12 +100,37 @@ func (k *keeper) measureTables(ctx context.Context, gate *planv1.Operator) {
 }
 
 // tellOwners stores the status of the job in the databases that have answered. `views` has the results with a status of their own.
-func (k *keeper) tellOwners(ctx context.Context, views map[string]*holdfastv1.ViewStatus) {
+func (k *keeper) tellOwners(ctx context.Context, views []supervisor.ViewReport) {
 	ctx, cancel := context.WithTimeout(ctx, visitLimit)
 	defer cancel()
 	for _, gate := range k.heard {
-		if registry := k.registries[gate]; registry != nil {
-			_ = registry.Report(ctx, k.report.Job.State, k.report.Job.Cause.For(""), views) // the next visit tries again
+		registry := k.registries[gate]
+		if registry == nil {
+			continue
 		}
+		own := map[string]*holdfastv1.ViewStatus{}
+		for _, v := range views {
+			own[v.ID] = &holdfastv1.ViewStatus{State: v.State, Cause: k.storable(ctx, gate, v.Cause).For(v.Name)}
+		}
+		_ = registry.Report(ctx, k.report.Job.State, k.storable(ctx, gate, k.report.Job.Cause).For(""), own) // the next visit tries again
 	}
+}
+
+// storable returns a cause without its values, unless all roles that could read it in the database of a gate may read those values anyway.
+func (k *keeper) storable(ctx context.Context, gate string, c cause.Cause) cause.Cause {
+	if c == c.Public() {
+		return c
+	}
+	exposure, known := k.exposures[gate]
+	if !known {
+		var err error
+		if exposure, err = k.registries[gate].Exposure(ctx); err != nil {
+			return c.Public()
+		}
+		k.exposures[gate] = exposure
+	}
+	if exposure != "" {
+		return c.Withheld(exposure)
+	}
+	return c
 }

@@ -28,15 +28,9 @@ func (w *twins) adoptAll() {
 		if _, err := w.as("migrator", "shop").query(script); err == nil || !strings.Contains(said, "subscriber") {
 			w.t.Fatalf("the installation has not been refused, or the check has not warned:\n%s", said)
 		}
-		script = "SET holdfast.subscribers = ready;" + script
 	}
 	w.migrateOne("migrator", "shop", script)
-	w.except("a role that dumps")
-	const grant = "GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO backup"
-	if !strings.Contains(said, grant) {
-		w.t.Fatalf("the check does not mention the role that dumps:\n%s", said)
-	}
-	w.migrateOne("migrator", "shop", grant+"; CREATE SCHEMA holdfast_definitions; GRANT ALL ON SCHEMA holdfast_definitions TO analyst")
+	w.migrateOne("migrator", "shop", "CREATE SCHEMA holdfast_definitions; GRANT ALL ON SCHEMA holdfast_definitions TO analyst")
 	servesFirst := w.random.IntN(2) == 0
 	if servesFirst {
 		w.submit()

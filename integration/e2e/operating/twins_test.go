@@ -116,6 +116,9 @@ func (w *twins) migrateOne(role, database, sql string) {
 	w.t.Helper()
 	if w.isSubscribed {
 		w.must(w.as(role, database+"_copy"), sql)
+		if strings.Contains(sql, "holdfast.") { // other statements may refuse to run in a transaction
+			sql = "SET LOCAL holdfast.subscribers = ready;" + sql
+		}
 	}
 	w.must(w.as(role, database), sql)
 }

@@ -71,6 +71,18 @@ func (c Cause) Public() Cause {
 	return c
 }
 
+// Withheld is like Public, and says why the parts are left out. The detail of a limit quotes no row, and stays.
+func (c Cause) Withheld(because string) Cause {
+	shown := c.Public()
+	if c.IsLimit {
+		shown.Detail = c.Detail
+	}
+	if shown != c {
+		shown.Remedy = strings.TrimPrefix(cmp.Or(c.Remedy, usualRemedies[c.Kind])+"; the details are left out, because "+because, "; ")
+	}
+	return shown
+}
+
 func (c Cause) detailAfter(headline string) string {
 	if c.Detail == "" {
 		return Storable(headline)

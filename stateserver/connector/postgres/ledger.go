@@ -80,7 +80,10 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, reader *rowRe
 
 // `create` makes sure that the ledger table exists. A sink that may not create the table continues without applying withdrawals.
 func (l *ledger) create(ctx context.Context) (exists bool, err error) {
-	isRefusal := func(err error) bool { return errors.As(err, new(*publish.Problem)) }
+	isRefusal := func(err error) bool {
+		p, isProblem := errors.AsType[*publish.Problem](err)
+		return isProblem && p.Metadata[pgsession.StopsSubscriber] == ""
+	}
 	refusal, err := l.to.DB.Attempt(ctx, isRefusal, func() error { return pgsession.Provisional.Ensure(ctx, l.to.DB) })
 	if refusal != nil && !l.to.lacksLedger {
 		l.to.lacksLedger = true

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/sqlsink"
 )
@@ -39,6 +40,8 @@ const (
 	Diverged = sqlsink.Diverged
 	// LostRows begins the problem of a build whose table has other rows than the build has written.
 	LostRows = cause.LostRowsMark
+	// Confirmation is the setting whose value `ready` says that the subscribers have what Holdfast is about to create.
+	Confirmation = pgquery.Confirmation
 	// IsRestoring is the SQL condition that pg_restore is connected.
 	IsRestoring = pgsession.IsRestoring
 )

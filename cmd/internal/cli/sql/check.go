@@ -25,7 +25,7 @@ func checkCommand(app *core.App) *cobra.Command {
 adopted them all. An incremental view is computed from the changed rows. For a recomputed view,
 the database runs the whole query, and the list says why. Next come an estimate of the disk
 space that Holdfast needs, and any set-up without which served views are recomputed. Warnings
-say what adopting the views would do to subscribers, dumps, routines that refresh a view, and
+say what adopting the views would do to subscribers, routines that refresh a view, and
 readers that rely on its order.
 
 The command changes nothing, and needs neither a cluster nor replication. The password comes

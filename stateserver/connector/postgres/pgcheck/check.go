@@ -22,7 +22,7 @@ type Report struct {
 	Views []*View `json:"views"`
 	// SetUp says what is missing before the views can have their modes.
 	SetUp []string `json:"set_up,omitempty"`
-	// Warnings says what serving the database and adopting its views would do to subscribers, dumps, routines and readers.
+	// Warnings says what serving the database and adopting its views would do to subscribers, routines and readers.
 	Warnings []string `json:"warnings,omitempty"`
 	// Disk is nil if no view could be planned, or if a warning says why there is no estimate.
 	Disk *Disk `json:"disk,omitempty"`

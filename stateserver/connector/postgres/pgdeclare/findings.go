@@ -11,11 +11,7 @@ import (
 
 // The installation, the functions and `holdfast sql check` run the same queries, so they cannot disagree (rule D10).
 
-func effectsQuery() string {
-	return strings.ReplaceAll(file("effects"), "{published}", pgquery.Lists("$1"))
-}
-
-// Neighbours says how the schema holdfast affects subscribers, dumps and other jobs, whether it is installed or not.
+// Neighbours says how the schema holdfast affects subscribers, other roles and other jobs, whether it is installed or not.
 func Neighbours(ctx context.Context, pg *pgconn.PgConn) (findings []string, _ error) {
 	err := pgquery.Get(ctx, pg, &findings,
 		"SELECT json_agg(concat(finding, '. ' || CASE WHEN is_obstacle THEN hint END) ORDER BY finding) FROM ("+file("neighbours")+") q")
@@ -24,7 +20,7 @@ func Neighbours(ctx context.Context, pg *pgconn.PgConn) (findings []string, _ er
 
 // Effects says what adopting a materialized view would change for its users. The name is qualified and quoted, or is an OID.
 func Effects(ctx context.Context, pg *pgconn.PgConn, name string) ([]string, error) {
-	return findingsOf(ctx, pg, effectsQuery(), name)
+	return findingsOf(ctx, pg, file("subscribers")+" UNION ALL\n"+file("effects"), name)
 }
 
 // dependentsQuery lists what keeps the relation $1 from being dropped, apart from the views that read it.

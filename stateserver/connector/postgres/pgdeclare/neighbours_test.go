@@ -5,6 +5,7 @@ package pgdeclare
 import (
 	"context"
 	"fmt"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -50,20 +51,26 @@ func othersObjects(r *rig) {
 
 // D10
 func dumpingRoles(r *rig) {
-	const cure = "GRANT SELECT ON ALL TABLES IN SCHEMA holdfast TO bob"
-	r.must("DROP SCHEMA holdfast CASCADE; REVOKE ALL ON orders FROM alice")
-	before, err := Neighbours(r.t.Context(), r.job.pg)
-	require.NoError(r.t, err)
-	r.expectIn("before the installation", before, cure)
-	if got := r.warnings(Script()); len(before) != 1 || got != before[0] {
-		r.t.Errorf("the installation says %q, and the check %q", got, before)
+	for _, setUp := range []string{
+		"", "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO alice, bob",
+		"DROP TABLE orders; ALTER DEFAULT PRIVILEGES REVOKE SELECT ON TABLES FROM alice, bob; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO bob",
+	} {
+		r.must("DROP SCHEMA holdfast CASCADE; REVOKE ALL ON orders FROM alice;" + setUp)
+		if got := r.warnings(Script()); got != "" {
+			r.t.Errorf("%s: the installation says %q", setUp, got)
+		}
+		if out, err := exec.Command(r.server.Program("pg_dump"), r.url("bob")).CombinedOutput(); err != nil {
+			r.t.Errorf("%s: the dump fails: %.300s", setUp, out)
+		}
+		r.as("alice").refuses("TABLE holdfast.holdfast_reports", "permission denied")
+		r.as("bob").refuses("DELETE FROM holdfast.holdfast_reports", "permission denied")
 	}
-	r.must(cure)
-	r.as("bob").must("TABLE holdfast.holdfast_markers")
-	after, err := Neighbours(r.t.Context(), r.job.pg)
-	if len(after) > 0 || err != nil {
-		r.t.Errorf("after the grant: got %q, %v", after, err)
-	}
+	r.must(`CREATE SCHEMA reports; GRANT USAGE ON SCHEMA reports TO alice, bob; CREATE TABLE numbers AS SELECT 1 AS n; GRANT SELECT ON numbers TO alice;
+		SELECT holdfast.create_view('reports.created', 'TABLE numbers')`)
+	r.as("bob").must("TABLE reports.created")
+	r.as("alice").refuses("TABLE reports.created", "permission denied")
+	r.must("CREATE TABLE reports.secrets AS SELECT 1 AS n; SELECT holdfast.create_view('reports.derived', 'TABLE reports.secrets')")
+	r.as("bob").refuses("TABLE reports.derived", "permission denied")
 }
 
 // D10
@@ -78,13 +85,15 @@ func effects(r *rig) {
 	r.admin.must("CREATE PUBLICATION warehouse FOR ALL TABLES")
 	foreseen, err := Effects(r.t.Context(), r.job.pg, `public."Ranking"`)
 	require.NoError(r.t, err)
-	for _, want := range []string{"the publication warehouse", "the routine public.fresh()", "ORDER BY"} {
+	for _, want := range []string{"the routine public.fresh()", "ORDER BY"} {
 		r.expectIn("the effects", foreseen, want)
 	}
 	if got := r.warnings(`SELECT holdfast.adopt_view('"Ranking"')`); got != strings.Join(foreseen, "\n") {
 		r.t.Errorf("the adoption says %q, and the check %q", got, foreseen)
 	}
-	r.expectIn("a new view", r.warnings(createRevenue), "the publication warehouse gets the table public.revenue")
+	if got := r.warnings(createRevenue); got != "" {
+		r.t.Errorf("got %q for a publication without a subscriber", got)
+	}
 	said := r.warnings("SELECT holdfast.create_view('documents', 'SELECT to_json(id) AS plain, to_jsonb(id) AS packed FROM orders')")
 	if !strings.Contains(said, "cannot compare the column plain") || strings.Contains(said, "packed") {
 		r.t.Errorf("got %q, want a warning about the json column alone", said)
@@ -138,8 +147,31 @@ func TestInstall_StopsNoSubscriber(t *testing.T) {
 	r.expect("SELECT to_regnamespace('holdfast')", "")
 
 	replica.must(Script())
-	r.expectIn("after the confirmation", r.warnings("SET holdfast.subscribers = ready;"+Script()), "the publication warehouse")
+	const confirm = "SET LOCAL holdfast.subscribers = ready;"
+	r.must(confirm + Script())
 	require.NoError(t, Install(t.Context(), r.job.pg))
 	r.must("INSERT INTO holdfast.holdfast_markers VALUES ('sink', 1, 'marker')")
 	arrives(2)
+
+	for _, db := range []*rig{r, replica} {
+		db.admin.must("GRANT SELECT ON orders TO app")
+		db.must("CREATE MATERIALIZED VIEW m AS TABLE orders")
+	}
+	foreseen, err := Effects(t.Context(), r.job.pg, "public.m")
+	require.NoError(t, err)
+	r.expectIn("the check", foreseen, "the publication warehouse gets the table public.m")
+	for i, change := range []string{
+		"create_view('v', 'TABLE orders')", "create_view('v', 'SELECT id, 1 AS n FROM orders', replace => true)", "adopt_view('m')",
+	} {
+		r.refuses("SELECT holdfast."+change, "the publication warehouse")
+		replica.must("SELECT holdfast." + change)
+		r.must(confirm + "SELECT holdfast." + change)
+		arrives(3 + i)
+	}
+	r.must("SELECT holdfast.create_view('v', 'SELECT id, 2 AS n FROM orders', replace => true); SELECT holdfast.refresh_view('m')")
+
+	replica.admin.must("ALTER SUBSCRIPTION replica DISABLE")
+	r.admin.must("DROP PUBLICATION warehouse; CREATE PUBLICATION warehouse FOR TABLES IN SCHEMA public")
+	r.refuses("SELECT holdfast.create_view('w', 'TABLE orders')", "the publication warehouse")
+	r.must("CREATE SCHEMA reports; SELECT holdfast.create_view('reports.w', 'TABLE orders')")
 }

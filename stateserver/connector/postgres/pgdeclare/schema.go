@@ -40,13 +40,20 @@ func Script() string {
 	included = append(included, lists.Map(topics, file)...)
 	script := strings.Replace(file("install"), "{topics}", strings.Join(included, "\n"), 1)
 	return strings.NewReplacer("{version}", fmt.Sprint(version), "{settings}", strings.Join(settingNames, ", "),
-		"{neighbours}", file("neighbours"), "{effects}", effectsQuery(), "{losses}", file("losses"), "{doubt}", file("doubt"),
-		"{published}", pgquery.Lists("$1")).Replace(script)
+		"{neighbours}", file("neighbours"), "{effects}", file("effects"), "{subscribers}", file("subscribers"), "{losses}", file("losses"),
+		"{doubt}", file("doubt"), "{dumps}", pgsession.KeepDumps(lists.Map(pgsession.Served, servedName)...),
+		"{dumps of views}", pgsession.KeepDumpsOfViews("$1")).Replace(script)
 }
+
+func servedName(t pgsession.Table) string { return "holdfast." + t.Name }
+
+// conditions completes the files with what scripts and programs ask too.
+var conditions = strings.NewReplacer(
+	"{published}", pgquery.Lists("$1"), "{gets schema}", pgquery.Gets("to_regnamespace('holdfast')"), "{subscribed}", pgquery.HasSubscriber)
 
 func file(name string) string {
 	text, _ := files.ReadFile("sql/" + name + ".sql") // it is embedded
-	return string(text)
+	return conditions.Replace(string(text))
 }
 
 // installationQuery needs no privilege. Eight views and seven tables make a complete schema.

@@ -26,3 +26,18 @@ func Publishes(table string) string {
 		THEN member.relkind IN ('r', 'p') AND ` + Lists(table) + " AND NOT " + listsAncestor(table) + `
 		ELSE member.relkind = 'r' AND ` + Covers(table) + " END FROM pg_class member WHERE member.oid = " + table + ")"
 }
+
+// Gets is the condition that the publication would have a new table in the schema with the OID `schema`.
+func Gets(schema string) string {
+	return "(p.puballtables OR " + schema + " IN (" + ListedSchemas + "))"
+}
+
+// Confirmation is the setting whose value `ready` says that the subscribers have what Holdfast is about to create.
+const Confirmation = "holdfast.subscribers"
+
+// HasSubscriber is the condition that a subscriber may follow the publication, and that the session has no Confirmation. The server does not
+// say who uses a slot, or for which publication. So any slot of pgoutput counts, also an idle one, unless it is Holdfast's or Debezium's.
+const HasSubscriber = `(current_setting('` + Confirmation + `', true) IS DISTINCT FROM 'ready' AND NOT starts_with(p.pubname, 'holdfast_') AND EXISTS (
+	SELECT FROM pg_replication_slots slot LEFT JOIN pg_stat_activity consumer ON consumer.pid = active_pid
+	WHERE slot.database = current_database() AND plugin = 'pgoutput' AND NOT slot.temporary AND wal_status IS DISTINCT FROM 'lost'
+		AND concat(slot_name, ' ', application_name) !~* '(^| )(holdfast_|debezium)'))`

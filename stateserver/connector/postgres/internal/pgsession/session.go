@@ -31,6 +31,8 @@ type Session struct {
 	// IsInstalled is set if a job's leader installs the tables of [Served]. Other users may create objects in their schema, so that is
 	// not in the search path, and Query adds it to their names.
 	IsInstalled bool
+	// HasAskedSubscribers is set if the submission of the job has checked that new tables stop no subscriber.
+	HasAskedSubscribers bool
 }
 
 var servedTable = regexp.MustCompile(`holdfast_(markers|owners|targets|progress|backlog|identities)\b`)

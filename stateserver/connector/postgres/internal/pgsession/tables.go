@@ -3,6 +3,7 @@ package pgsession
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -54,6 +55,9 @@ var (
 		"follows text[], behind timestamptz, relation oid, definition oid", allPrivileges}
 )
 
+// quoting lists the tables that may have values of rows.
+var quoting = []Table{Rejected, Provisional, Owners, Progress, Backlog}
+
 // Served lists the tables in the schema holdfast.
 var Served = []Table{Markers, Owners, Targets, Progress, Backlog, Identities, Reports}
 
@@ -91,7 +95,10 @@ func (t Table) Ensure(ctx context.Context, db *Session) error {
 		return err
 	}
 	create := fmt.Sprintf("CREATE TABLE IF NOT EXISTS %s (%s)", t.Name, t.Columns)
-	switch err := db.Exec(ctx, create); {
+	if err := t.spareSubscribers(ctx, db, create); err != nil {
+		return err
+	}
+	switch err := db.Exec(ctx, t.creation()); {
 	case pgquery.HasCode(err, pgquery.NoPrivilege, pgquery.NoSchema):
 		return publish.Problemf("the user %q may not create the table %s; have an administrator run: %s; GRANT %s ON %[2]s TO %[5]s;", db.User, t.Name, create, t.Privileges, pgquery.Quote(db.User))
 	case pgquery.HasCode(err, "23505", "42P07", "42710"): // another sink has just created it
@@ -99,6 +106,33 @@ func (t Table) Ensure(ctx context.Context, db *Session) error {
 	default:
 		return err
 	}
+}
+
+// creation returns the statements that create the table, and choose its readers.
+func (t Table) creation() string {
+	sql := fmt.Sprintf("CREATE TABLE %s (%s); ", t.Name, t.Columns)
+	if slices.Contains(quoting, t) {
+		sql += fmt.Sprintf(hideFromOthers, t.Name) + "; "
+	}
+	return sql + "DO " + pgquery.Literal(KeepDumps(t.Name))
+}
+
+// StopsSubscriber is a key in the metadata of the problem that a table is not created, because a subscriber may lack it.
+const StopsSubscriber = "stops_subscriber"
+
+var subscribedQuery = "SELECT pubname FROM pg_publication p WHERE " + pgquery.Gets("to_regnamespace(quote_ident(current_schema()))") + " AND " + pgquery.HasSubscriber
+
+func (t Table) spareSubscribers(ctx context.Context, db *Session, create string) error {
+	if db.HasAskedSubscribers {
+		return nil
+	}
+	found := db.Query(ctx, subscribedQuery)
+	if len(found.Rows) == 0 {
+		return found.Err
+	}
+	return &publish.Problem{Metadata: map[string]string{StopsSubscriber: "true"}, Message: fmt.Sprintf(
+		"the publication %s would get the new table %s, and a subscriber that lacks it stops; run on the subscribers, and then here: %s; GRANT %s ON %[2]s TO %[5]s;",
+		found.Rows[0][0], t.Name, create, t.Privileges, pgquery.Quote(db.User))}
 }
 
 // IsRestoring is the condition that pg_restore is connected. It would fail on any object of its dump that Holdfast creates meanwhile.

@@ -54,6 +54,9 @@ func (c *buildCommit) storeBacklogs(ctx context.Context) error {
 	if len(locked) == 0 {
 		return nil
 	}
+	if err := lists.Each(locked, func(b *build) error { return c.checkBacklogReaders(ctx, b) }); err != nil {
+		return err
+	}
 	waiting := map[*build][]byte{}
 	err := eachRecord(ctx, c.out, len(c.builds), func(r *tuple.Record) error {
 		b := c.builds[r.Table]

@@ -68,7 +68,7 @@ func writeBuilds(ctx context.Context, to *target, out *publish.Output) error {
 	}
 	for _, step := range []func(*buildCommit, context.Context) error{
 		(*buildCommit).summarize, to.mode.begin, (*buildCommit).checkTokens, to.mode.writeRows, (*buildCommit).storeBacklogs,
-		(*buildCommit).storeProgress, to.mode.end,
+		(*buildCommit).withholdValues, (*buildCommit).storeProgress, to.mode.end,
 	} {
 		if err := step(c, ctx); err != nil {
 			return err

@@ -119,11 +119,6 @@ func (r *Registry) DropDumped(ctx context.Context) error {
 	return err
 }
 
-// PublicationsOfAll lists the publications that get every table which the job creates.
-func (r *Registry) PublicationsOfAll(ctx context.Context) ([]string, error) {
-	return r.list(ctx, "SELECT pubname FROM pg_publication WHERE puballtables ORDER BY 1")
-}
-
 // Stray is the slot or the publication of a job with the same name on another cluster.
 type Stray struct {
 	Name            string

@@ -66,6 +66,7 @@ func connect(ctx context.Context, database Database, isInstalled bool) (*pgsessi
 		return nil, err
 	}
 	db.IsInstalled = isInstalled
+	db.HasAskedSubscribers = true
 	if err := db.CheckDirect(ctx); err != nil {
 		pgquery.HangUp(db.PG)
 		return nil, err

@@ -33,17 +33,19 @@ const (
 // statusView is the name of the view that users read.
 const statusView = "holdfast_status"
 
-// createStatus defines a status that stays true while no Holdfast runs.
-const createStatus = `CREATE VIEW holdfast_status AS
+// createStatus defines a status that stays true while no Holdfast runs. Only the job's role and the owner of the registry see its errors.
+const createStatus = `CREATE VIEW holdfast_status WITH (security_barrier) AS
 SELECT coalesce(nspname::text, (parse_ident(o.name))[1]) AS schema, coalesce(relname::text, (parse_ident(o.name))[2]) AS name, o.job,
 	CASE WHEN attended AND o.state <> 'released' THEN o.state ELSE 'stopped' END AS state,
-	CASE WHEN attended OR o.state = 'released' THEN o.error ELSE concat('the job does not run, or cannot reach the database; ',
-		'run its "holdfast sql" command again', CASE WHEN o.state IN ('failed', 'altered') THEN '. Before that: ' || o.error END) END AS error,
+	CASE WHEN o.state = 'released' THEN o.error WHEN attended THEN shown ELSE concat('the job does not run, or cannot reach the database; ',
+		'run its "holdfast sql" command again', CASE WHEN o.state IN ('failed', 'altered') THEN '. Before that: ' || shown END) END AS error,
 	CASE WHEN attended OR o.state = 'released' THEN o.since END AS since
 FROM ` + allOwners + `
 LEFT JOIN holdfast_targets t ON (t.job, t.name) = (o.job, o.name)
 LEFT JOIN (pg_class c JOIN pg_namespace n ON n.oid = relnamespace) ON c.oid = t.relation,
-LATERAL (SELECT ` + isAttended + ` AS attended) a WHERE o.state <> 'displaced'`
+LATERAL (SELECT ` + isAttended + ` AS attended, CASE WHEN o.error IS NULL OR pg_has_role(to_regrole(quote_ident(o.login)), 'USAGE')
+		OR (SELECT pg_has_role(relowner, 'USAGE') FROM pg_class WHERE oid = 'holdfast_owners'::regclass)
+	THEN o.error ELSE format('the cause may quote values, so only the role %I sees it', o.login) END AS shown) a WHERE o.state <> 'displaced'`
 
 // Owner is a SQL job, as a database knows it.
 type Owner struct {
@@ -54,6 +56,8 @@ type Owner struct {
 	Slots []string
 	// Serves is set if the job was started by `holdfast sql serve`.
 	Serves bool
+	// Sources has the properties of the connectors from which the job reads.
+	Sources []map[string]string
 	// Lag is how far the views of such a job are behind the database. It does not apply to a view that records its own LSN.
 	Lag time.Duration
 }

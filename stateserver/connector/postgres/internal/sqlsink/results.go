@@ -94,11 +94,9 @@ func (t *target) probe(ctx context.Context) error {
 	if _, err := locateViews(ctx, t.DB, t.results, ""); err != nil {
 		return err
 	}
-	own := slices.Clone(t.mode.needed)
 	for _, r := range t.results {
 		var err error
 		if r.owned {
-			own = append(own, pgsession.Views)
 			err = r.probeView(ctx, t.DB, t.JobName)
 		} else if _, err = t.database.NewBatch(ctx, t.Committer, r.spec()); err == nil {
 			err = r.probeTable(ctx, t.DB)
@@ -106,11 +104,20 @@ func (t *target) probe(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if slices.ContainsFunc(r.columns, isEnum) {
-			own = append(own, pgsession.Labels)
-		}
 	}
-	return lists.Each(slices.Compact(own), func(table pgsession.Table) error { return table.Probe(ctx, t.DB) })
+	return lists.Each(t.mode.tablesFor(t.results), func(table pgsession.Table) error { return table.Probe(ctx, t.DB) })
+}
+
+// tablesFor returns the tables of Holdfast without which some results cannot be written.
+func (m mode) tablesFor(results []*result) []pgsession.Table {
+	own := slices.Clone(m.needed)
+	if slices.ContainsFunc(results, func(r *result) bool { return r.owned }) {
+		own = append(own, pgsession.Views)
+	}
+	if slices.ContainsFunc(results, func(r *result) bool { return slices.ContainsFunc(r.columns, isEnum) }) {
+		own = append(own, pgsession.Labels)
+	}
+	return own
 }
 
 func (r *result) probeTable(ctx context.Context, db *pgsession.Session) error {

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
@@ -204,8 +205,8 @@ func isRefusal(err error) bool {
 
 // finish follows the commit's writes.
 func (s *sealing) finish(ctx context.Context) (err error) {
-	if s.stored == nil {
-		return nil
+	if err := s.keepDumps(ctx); err != nil || s.stored == nil {
+		return err
 	}
 	now := s.found
 	if s.amended || slices.Contains(s.first, true) || slices.ContainsFunc(now, func(i inspection) bool { return i.exposed() || i.Unlogged }) {
@@ -239,6 +240,20 @@ func (s *sealing) guardViews(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+// keepDumps lets the roles that dump the database read the tables that the commit has created.
+func (s *sealing) keepDumps(ctx context.Context) error {
+	var created []string
+	for i, r := range s.to.results {
+		if r.owned && s.first[i] && s.found[i].OID == 0 {
+			created = append(created, pgquery.Literal(r.name))
+		}
+	}
+	if created == nil {
+		return nil
+	}
+	return s.to.DB.Exec(ctx, "DO "+pgquery.Literal(pgsession.KeepDumpsOfViews("ARRAY["+strings.Join(created, ", ")+"]::regclass[]")))
 }
 
 func (s *sealing) store(ctx context.Context, index int, now inspection) error {

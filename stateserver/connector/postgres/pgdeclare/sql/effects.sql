@@ -1,7 +1,4 @@
 -- What changes for its users when the relation $1 becomes the table of a declared view. This query needs neither the schema nor any privilege.
-SELECT format('the publication %I gets the table %s, and a subscriber that lacks that table stops; create it on the subscribers', pubname, $1)
-FROM pg_publication p WHERE {published}
-UNION ALL
 SELECT format('a subscriber of the publication %I cannot compare the column %I of %s, whose type is %s, and stops at the first deleted row; '
         'cast that column to jsonb or text', pubname, attname, $1, atttypid::regtype)
 FROM pg_publication p, pg_attribute JOIN pg_type t ON t.oid = atttypid

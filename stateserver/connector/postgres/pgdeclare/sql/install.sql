@@ -51,9 +51,10 @@ former_tables := ARRAY(SELECT oid FROM pg_class WHERE relnamespace = 'holdfast':
 former_functions := ARRAY(SELECT oid FROM pg_proc WHERE pronamespace = 'holdfast'::regnamespace);
 
 {topics}
--- Default privileges must not open the bookkeeping to others.
+-- Default privileges must not open the bookkeeping to others, apart from the roles that can make dumps.
 PERFORM holdfast.make_private(oid::regclass) FROM pg_class
 WHERE relnamespace = 'holdfast'::regnamespace AND relkind = 'r' AND oid <> ALL (former_tables);
+{dumps};
 CREATE OR REPLACE VIEW holdfast.version AS SELECT {version} AS version;
 
 FOREACH item IN ARRAY '{version, guards, links, declarations, listing, attendance, standings, views}'::text[] LOOP

@@ -15,6 +15,24 @@ BEGIN
     RETURN jsonb_build_object('mode', mode, 'settings', holdfast.settings(schemas));
 END $$;
 
+-- Lets the roles that dump the database read the new tables of views.
+CREATE OR REPLACE FUNCTION holdfast.keep_dumps(regclass[]) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+{dumps of views} $$;
+
+CREATE OR REPLACE FUNCTION holdfast.spare_subscribers(regclass) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+    obstacle text;
+BEGIN
+    FOR obstacle IN
+{subscribers}
+    LOOP
+        RAISE object_in_use USING MESSAGE = obstacle,
+            HINT = 'Make this change on the subscribers first, and then here after "SET holdfast.subscribers = ready". Or keep the table out of the publication.';
+    END LOOP;
+END $$;
+
 CREATE OR REPLACE FUNCTION holdfast.warn_of_effects(regclass) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
@@ -114,6 +132,9 @@ BEGIN
     END IF;
     options := options || holdfast.kept_pace(declared.options);
     IF ARRAY(SELECT c::text FROM holdfast.columns(target) c) <> ARRAY(SELECT c::text FROM holdfast.columns(definition) c) THEN
+        IF EXISTS (SELECT name, type FROM holdfast.columns(definition) EXCEPT SELECT name, type FROM holdfast.columns(target)) THEN
+            PERFORM holdfast.spare_subscribers(target);
+        END IF;
         EXECUTE format('LOCK ONLY %s', target);
         PERFORM holdfast.refuse_damage(target, holdfast.trigger_problem(target::oid, declared.options));
         PERFORM holdfast.reshape(target, definition);
@@ -156,7 +177,7 @@ BEGIN
         target := holdfast.find(given, ARRAY[schema], false);
         EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', target);
         PERFORM holdfast.link(definition, target, options);
-        PERFORM holdfast.warn_of_effects(target);
+        PERFORM holdfast.spare_subscribers(target), holdfast.warn_of_effects(target), holdfast.keep_dumps(ARRAY[target]);
     ELSIF replace THEN
         PERFORM holdfast.redefine(target, query, options);
     ELSE
