@@ -38,6 +38,8 @@ type Spec struct {
 	Recomputing Recomputing
 	// Serves is set for the source of a job whose views their database declares.
 	Serves bool
+	// Temporary is set for the source of a bare SELECT, which must leave nothing in its database.
+	Temporary bool
 	// RemovesPartitions reports whether every node can remove the rows of a partition from a SQL job's copy of a table. It may be nil.
 	RemovesPartitions func() bool
 }

@@ -38,6 +38,6 @@ func (x *submission) setIdentity(ctx context.Context, login map[string]string, r
 	if err := db.SetFullIdentity(ctx, r.Schema, r.Name); err != nil {
 		return fmt.Errorf("the table %q has no primary key, and could not get REPLICA IDENTITY FULL: %w; try again, or add a key", r.Name, err)
 	}
-	x.warnf("the table %q has no primary key, so it now has REPLICA IDENTITY FULL: its updates and deletes log the old row", r.Name)
+	x.warnf("the table %q has no primary key, so it has REPLICA IDENTITY FULL while the job exists: its updates and deletes log the old row", r.Name)
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgdeclare"
@@ -116,7 +117,8 @@ func (s *slots) wiring(ctx context.Context, found *stored, given jobSettings) (n
 		go s.askForCheckpoints(s.node.Access().AsNode(ctx), news, given.interval())
 	}
 	removes := func() bool { return feature.RemovedPartitions.EnabledAt(s.node.Link().ClusterVersion()) }
-	return news, connector.Spec{Recomputing: given.recomputing, Serves: found.serves(), RemovesPartitions: removes}
+	isSelect := traits.IsSQL(s.spec) && found.terminal() != nil
+	return news, connector.Spec{Recomputing: given.recomputing, Serves: found.serves(), Temporary: isSelect, RemovesPartitions: removes}
 }
 
 // compareViews takes the views of a verification from where they are defined.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/backoff"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -21,8 +22,8 @@ import (
 const (
 	// A job has slots on at least leastNodes nodes, and on one more for each widenEvery in which it has not run.
 	leastNodes, widenEvery = 3, 3 * time.Second
-	// unreadLimit is how long a bare SELECT runs while nobody takes its rows.
-	unreadLimit = time.Minute
+	// unreadLimit is how long a bare SELECT runs without a reader. leftLimit applies once its reader has left this node.
+	unreadLimit, leftLimit = time.Minute, 3 * time.Second
 	// The jobs are looked at after each change, but at least lookPause apart.
 	lookPause = 20 * time.Millisecond
 )
@@ -48,9 +49,6 @@ func (s *Service) Run(ctx context.Context) {
 	var supervising sync.WaitGroup
 	defer supervising.Wait()
 	supervising.Go(func() { s.superviseAll(ctx) })
-	if s.cfg.NoWorkers {
-		return
-	}
 	w := &workers{Config: s.cfg, node: s.cfg.Node(), byID: map[string]*worker{}}
 	defer w.running.Wait()
 	changes, stop := w.node.Link().Watch("")
@@ -92,17 +90,33 @@ func (w *workers) lookAt(ctx context.Context, view *coordinator.View, j *interna
 	if coordinator.AnyRuns(j) || j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		own.ranAt = now
 	}
-	if own.stop == nil && w.rank(view, j.Spec.Name) < nodesFor(j.Spec)+int(now.Sub(own.ranAt)/widenEvery) {
+	if own.stop == nil && !w.NoWorkers && w.rank(view, j.Spec.Name) < nodesFor(j.Spec)+int(now.Sub(own.ranAt)/widenEvery) {
 		s := &slots{node: w.node, log: w.Logger.With("job", j.Spec.Name), jobID: j.JobId, spec: proto.CloneOf(j.Spec), count: slotsFor(view, j)}
 		ctx, stop := context.WithCancel(ctx)
 		own.stop = stop
 		w.running.Go(func() { s.run(ctx) })
 	}
-	if !traits.IsSQL(j.Spec) || !lacksReader(j) {
-		own.readAt = now
+	if traits.IsSQL(j.Spec) {
+		w.watchReader(ctx, own, j)
 	}
-	if now.Sub(own.readAt) > unreadLimit {
-		own.readAt = now
+}
+
+// watchReader cancels a bare SELECT whose command is gone. A reader draws the job's sink to its node, so the sink's node knows that.
+func (w *workers) watchReader(ctx context.Context, own *worker, j *internalv1.Job) {
+	delivery, _ := w.node.Connectors().Sinks["program"].(*program.Sink)
+	output := lists.Find(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return traits.OfSink(o.GetSink()).GetInProgram() })
+	isHere := func(k *internalv1.Sink) bool {
+		return k.OperatorUid == output.GetUid() && k.NodeId == w.node.Link().ID()
+	}
+	limit := unreadLimit
+	if delivery == nil || !slices.ContainsFunc(j.Sinks, isHere) {
+		own.readAt = time.Now()
+	} else if at := delivery.ConnectedAt(j.Spec.Name, output.GetUid()); !at.Before(own.readAt) {
+		own.readAt = at
+		limit = leftLimit
+	}
+	if time.Since(own.readAt) > limit {
+		own.readAt = time.Now()
 		unread := &holdfastv1.JobSummary{Name: j.Spec.Name}
 		w.running.Go(func() {
 			w.Logger.Info("cancelling a SELECT whose rows nobody takes", "job", unread.Name, "err", w.node.Planned().Abandon(ctx, unread))
@@ -139,8 +153,4 @@ func (w *workers) rank(view *coordinator.View, name string) (rank int) {
 		}
 	}
 	return rank
-}
-
-func lacksReader(j *internalv1.Job) bool {
-	return slices.ContainsFunc(j.Sinks, func(k *internalv1.Sink) bool { return k.GetProblem().GetMetadata()[program.NoProgram] != "" })
 }

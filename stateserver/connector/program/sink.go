@@ -2,6 +2,7 @@
 package program
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -55,4 +56,15 @@ func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Sp
 func (s *Sink) queueOf(jobName, operatorUID string) (q *queue, release func()) {
 	q, release, _ = s.queues.Get(fmt.Sprintf("%q%q", jobName, operatorUID), func() (*queue, error) { return &queue{calls: make(chan call)}, nil })
 	return q, release
+}
+
+// ConnectedAt returns when a program was last connected to this node for the output of an operator. That is the present time while one
+// is connected. It is zero if none has been since the node took the sink.
+func (s *Sink) ConnectedAt(jobName, operatorUID string) time.Time {
+	q, release := s.queueOf(jobName, operatorUID)
+	defer release()
+	if q.streams.Load() > 0 {
+		return time.Now()
+	}
+	return *cmp.Or(q.leftAt.Load(), new(time.Time))
 }

@@ -19,6 +19,8 @@ import (
 type queue struct {
 	calls   chan call
 	streams atomic.Int32
+	// leftAt is when a stream last ended, or nil.
+	leftAt atomic.Pointer[time.Time]
 }
 
 // `call` is a batch that is waiting for its answer. The answer is nil if the stream broke.
@@ -43,6 +45,7 @@ func (s *Sink) Deliver(stream stream) error {
 	defer release()
 	q.streams.Add(1)
 	defer q.streams.Add(-1)
+	defer func() { q.leftAt.Store(new(time.Now())) }()
 	ctx, end := context.WithCancelCause(stream.Context())
 	defer end(nil)
 	answers := make(chan *simplev1.DeliverRequest)

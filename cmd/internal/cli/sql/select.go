@@ -16,7 +16,12 @@ import (
 
 // printRows prints the rows of a bare SELECT, and removes its job in the end.
 func (f *follower) printRows(ctx context.Context) error {
-	signal.Ignore(syscall.SIGPIPE) // the job must be removed also if the reader of a pipe has left
+	signal.Ignore(syscall.SIGPIPE)       // the job must be removed also if the reader of a pipe has left
+	if !signal.Ignored(syscall.SIGHUP) { // or if the terminal is closed
+		var release context.CancelFunc
+		ctx, release = signal.NotifyContext(ctx, syscall.SIGHUP)
+		defer release()
+	}
 	out := newPrinter(f.App, f.answer)
 	following, stop := context.WithCancelCause(ctx)
 	received := make(chan struct{})

@@ -17,10 +17,11 @@ const fullIdentity = `SET LOCAL synchronous_commit = local; SET LOCAL lock_timeo
 
 const identityPatience, identityPause = 3 * time.Second, 100 * time.Millisecond
 
-// SetFullIdentity gives a table REPLICA IDENTITY FULL. It fails if the table stays in use for some seconds.
+// SetFullIdentity gives a table REPLICA IDENTITY FULL, until no publication needs that. It fails if the table stays in use for some seconds.
 func (d *Database) SetFullIdentity(ctx context.Context, schema, name string) error {
+	table := postgres.QualifiedName(schema, name)
 	for began := time.Now(); ; {
-		err := d.pg.Exec(ctx, fmt.Sprintf(fullIdentity, postgres.QualifiedName(schema, name))).Close()
+		err := d.pg.Exec(ctx, fmt.Sprintf(fullIdentity, table)+"; "+pgquery.MarkIdentity(table)).Close()
 		if !pgquery.HasCode(err, pgquery.LockNotAvailable) || time.Since(began) > identityPatience || backoff.Sleep(ctx, identityPause) != nil {
 			return d.explain(err)
 		}

@@ -113,12 +113,13 @@ func (v *Views) IsBusy() bool {
 // Positions returns the positions and the times of the results that have been taken whole, by the ids of their relations.
 func (v *Views) Positions() map[string]string { return v.positions }
 
-// Describe sets the statuses of the views' relations. `outdated` has the holds of the tables that are no longer watched.
-func (v *Views) Describe(all []Status, outdated map[int]string) {
+// Describe sets the statuses of the views' relations. `unwatched` returns the hold of a view at a position, if changes of its input may
+// have been missed.
+func (v *Views) Describe(all []Status, unwatched func(input int, position string) string) {
 	for i, status := range v.statuses {
 		view := v.worker.schedule.views[i]
 		for _, input := range view.Inputs {
-			status.Hold = cmp.Or(outdated[int(input)], status.Hold)
+			status.Hold = cmp.Or(unwatched(int(input), status.Position), status.Hold)
 		}
 		all[view.relation] = status
 	}

@@ -99,7 +99,8 @@ func (r *Reader) BeginReading(ctx context.Context, db *Session, t *Followed) (*S
 	if err := r.update(ctx, t, now); err != nil || !r.Separate {
 		return seen, err
 	}
-	return seen, db.Exec(ctx, "SET LOCAL plan_cache_mode = auto") // the query of the rows needs its parameters for a good plan
+	// The query of the rows needs its parameters for a good plan. A lock may have come after FindLock.
+	return seen, db.Exec(ctx, GivingWay+"SET LOCAL plan_cache_mode = auto")
 }
 
 // ReadChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.

@@ -40,6 +40,8 @@ type Policy struct {
 	Prunes bool
 	// Separate is set if the consumer gives each table a status of its own. The source may then have several copies of a table.
 	Separate bool
+	// Temporary is set if the source must leave nothing in the database. Each lost connection is then a gap.
+	Temporary bool
 }
 
 // A Consumer turns the rows and changes of a reader into the records of one kind of job, and decides what a gap means to that job.

@@ -58,6 +58,8 @@ type Reader struct {
 	// `publications` has the quoted names of the stream's publications.
 	publications []string
 	joins        joins
+	// hasSurplus is set while a lock keeps a table in those publications.
+	hasSurplus bool
 
 	// Pending is the part of Room that has not been emitted.
 	Pending, Room []Change
@@ -218,7 +220,7 @@ func (r *Reader) Step(ctx context.Context, b *source.Batch, limit int) error {
 	if err := r.look(ctx); err != nil {
 		return err
 	}
-	t, until := r.UnreadTable(), LSN(0)
+	t, until := r.tableToRead(), LSN(0)
 	if t != nil {
 		until = r.awaited(t)
 		if t.Reading == nil {
@@ -251,7 +253,11 @@ func (r *Reader) look(ctx context.Context) error {
 	now := time.Now()
 	if now.After(r.NextCatalog) {
 		r.findJoins()
-		if err := r.CheckCatalog(ctx); err != nil {
+		err := r.CheckCatalog(ctx)
+		if err == nil && r.hasSurplus {
+			err = r.prunePublications(ctx, r.Described())
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -438,7 +444,7 @@ func (r *Reader) Disconnect() {
 func (r *Reader) Close() error {
 	r.polling.Lock()
 	defer r.polling.Unlock()
-	if r.stream != nil && r.stream.owes() {
+	if r.stream != nil && r.stream.owes() && !r.hasTemporarySlot() {
 		ctx, cancel := context.WithTimeout(context.Background(), lastAdvanceLimit)
 		defer cancel()
 		_ = r.closeAndAdvance(ctx) // the successor advances the slot too

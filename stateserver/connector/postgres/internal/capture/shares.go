@@ -55,23 +55,44 @@ func (c *Config) eachPublication(tables []*Table, get func(share) (publication, 
 	return all, nil
 }
 
-const surplusQuery = `SELECT string_agg('ONLY ' || prrelid::regclass::text, ', ') AS surplus FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid
+const surplusQuery = `SELECT string_agg('ONLY ' || prrelid::regclass::text, ', ') AS names, array_agg(prrelid::text) AS oids
+FROM pg_publication p JOIN pg_publication_rel ON prpubid = p.oid
 WHERE pubname = $1 AND prrelid <> ALL ($2::oid[]) AND pg_has_role(pubowner, 'USAGE') AND ` + mayWrite
 
 // prunePublications takes the tables that a SQL job no longer reads out of its own publications. Nothing watches their replica identity.
-func (c *Config) prunePublications(ctx context.Context, db *Session, tables []*Table) error {
-	for _, s := range c.shares(tables) {
-		if !c.Prunes || s.Publication == s.name {
+// A separate source leaves locked tables for a later call.
+func (r *Reader) prunePublications(ctx context.Context, tables []*Table) error {
+	r.hasSurplus = false
+	for _, s := range r.shares(tables) {
+		if !r.Prunes || s.Publication == s.name {
 			continue
 		}
-		// An earlier plan may have read the partitions of a table one by one, so those are surplus too.
-		surplus, err := pgquery.Value[string](ctx, db.Get, surplusQuery, s.name, oidList(s.tables))
-		if err == nil && surplus != "" {
-			err = db.Exec(ctx, briefly+fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s", pgquery.Quote(s.name), surplus))
-		}
-		if err != nil {
+		switch err := s.prune(ctx, r.DB); {
+		case r.Separate && pgquery.HasCode(err, pgquery.LockNotAvailable):
+			r.hasSurplus = true
+		case err != nil:
 			return err
 		}
 	}
+	return nil
+}
+
+func (s share) prune(ctx context.Context, db *Session) error {
+	var surplus struct {
+		Names string
+		OIDs  []string
+	}
+	// An earlier plan may have read the partitions of a table one by one, so those are surplus too.
+	if err := db.Get(ctx, &surplus, surplusQuery, s.name, oidList(s.tables)); err != nil || surplus.Names == "" {
+		return err
+	}
+	drop := fmt.Sprintf("ALTER PUBLICATION %s DROP TABLE %s; ", pgquery.Quote(s.name), surplus.Names)
+	if s.Separate { // a busy table stays published until it can get its identity back
+		return db.Exec(ctx, briefly+"SET LOCAL lock_timeout = '20ms'; "+drop+pgquery.ReturnIdentities(surplus.OIDs, nil))
+	}
+	if err := db.Exec(ctx, briefly+drop); err != nil {
+		return err
+	}
+	_ = db.Exec(ctx, pgquery.ReturnIdentities(surplus.OIDs, nil)) // a busy table must not keep the job from starting
 	return nil
 }

@@ -85,26 +85,27 @@ func (r *Reader) freeSlot(ctx context.Context) (slot, error) {
 	}
 }
 
-// createSlot creates the source's own slot, in place of one that is not usable. From PostgreSQL 17 on, standbys may copy the slot.
-func (c *Config) createSlot(ctx context.Context, db *Session, version int, former slot) (slot, error) {
-	var done struct{}
+// createSlot creates the source's own slot, in place of one that is not usable. From PostgreSQL 17 on, standbys may copy a lasting slot.
+func (r *Reader) createSlot(ctx context.Context, replication *pgconn.PgConn, version int, former slot) (slot, error) {
 	if former.Exists {
-		if err := db.Get(ctx, &done, "SELECT pg_drop_replication_slot($1)::text", c.name); err != nil {
+		if err := r.DB.Get(ctx, &struct{}{}, "SELECT pg_drop_replication_slot($1)::text", r.name); err != nil {
 			return former, err
 		}
 	}
-	sql := "SELECT pg_create_logical_replication_slot($1, 'pgoutput')::text"
-	if version >= withFailoverSlots {
-		sql = "SELECT pg_create_logical_replication_slot($1, 'pgoutput', failover => true)::text"
+	creator, option := r.DB, ""
+	if r.hasTemporarySlot() {
+		creator, option = &Session{Conn: replication}, ", temporary => true"
+	} else if version >= withFailoverSlots {
+		option = ", failover => true"
 	}
-	err := db.Get(ctx, &done, sql, c.name)
+	err := creator.Exec(ctx, fmt.Sprintf("SELECT pg_create_logical_replication_slot(%s, 'pgoutput'%s)", pgquery.Literal(r.name), option))
 	if pgquery.HasCode(err, limitExceeded) {
-		return former, c.noFreeSlot()
+		return former, r.noFreeSlot()
 	}
 	if err != nil {
 		return former, err
 	}
-	return c.readSlot(ctx, db)
+	return r.readSlot(ctx, r.DB)
 }
 
 func (c *Config) noFreeSlot() error {
@@ -149,6 +150,8 @@ func endOfTimeline(file string, timeline int32) (end LSN) {
 // slotGap returns a gap if the slot cannot deliver all changes after the position.
 func (r *Reader) slotGap(s slot) *Gap {
 	switch {
+	case !s.Exists && r.hasTemporarySlot():
+		return GapOf(gapSlotMissing, "the temporary replication slot %s has ended with its connection", r.slot())
 	case !s.Exists || !s.Fits:
 		return GapOf(gapSlotMissing, "the replication slot %s is missing: it was dropped, or did not survive a failover", r.slot())
 	case s.Reason == "idle_timeout":

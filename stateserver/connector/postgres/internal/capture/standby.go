@@ -47,6 +47,12 @@ func (r *Reader) advanceIfDue(ctx context.Context) error {
 	if r.nextAdvance.IsZero() || time.Now().Before(r.nextAdvance) || r.Stored.At.inside() || r.decoder.stop != 0 || !r.stream.owes() {
 		return nil
 	}
+	if r.hasTemporarySlot() {
+		if r.Stored.At.Next-r.firstConfirmed < mutePatience {
+			return nil
+		}
+		return Waiting("the temporary slot is replaced, because it cannot advance while any connection counts as a synchronous standby")
+	}
 	if err := r.closeAndAdvance(ctx); err != nil {
 		return err
 	}

@@ -24,7 +24,9 @@ type Followed struct {
 	// Current is the layout of the table's rows now. `logged` is the layout of the changes that follow the description Relation.
 	Current, logged *Layout
 	Relation        *pglogrepl.RelationMessage
-	chunkRows       int
+	// Lock is nil unless a separate source has passed over the table's reading.
+	Lock      *Lock
+	chunkRows int
 	// newPartitions is indexed by OID.
 	newPartitions map[uint32]*newPartition
 }
@@ -95,10 +97,13 @@ func (r *Reader) inspect(ctx context.Context, replication *pgconn.PgConn, f *fin
 	if f.slot, err = r.freeSlot(ctx); err != nil {
 		return err
 	}
-	if err := r.prunePublications(ctx, r.DB, f.tables); err != nil {
+	if err := r.prunePublications(ctx, f.tables); err != nil {
 		return err
 	}
 	f.publication, err = r.eachPublication(f.tables, func(p share) (publication, error) { return p.ensurePublication(ctx, r.DB, f.server, p.tables) })
+	if err == nil {
+		err = r.leaveSweeper(ctx)
+	}
 	if err != nil {
 		return err
 	}
@@ -109,7 +114,7 @@ func (r *Reader) inspect(ctx context.Context, replication *pgconn.PgConn, f *fin
 		return r.consumer.OnGap(f.lost)
 	}
 	if f.lost != nil || r.IsNew() {
-		if err := r.prepareSlot(ctx, f); err != nil {
+		if err := r.prepareSlot(ctx, replication, f); err != nil {
 			return err
 		}
 	}
@@ -162,7 +167,7 @@ func (r *Reader) memberGap(was *Shape, t *Table, p publication) *Gap {
 
 // prepareSlot makes the slot ready for a new position. A usable slot is kept, so that a zombie without state cannot take it from its
 // successor. Transactions from before the publication must end first, because the server cannot decode them.
-func (r *Reader) prepareSlot(ctx context.Context, f *findings) (err error) {
+func (r *Reader) prepareSlot(ctx context.Context, replication *pgconn.PgConn, f *findings) (err error) {
 	if r.Slot != "" {
 		if err := r.checkGivenSlot(f.slot); err != nil {
 			return err
@@ -172,8 +177,8 @@ func (r *Reader) prepareSlot(ctx context.Context, f *findings) (err error) {
 		return err
 	}
 	stuck := f.slot.Confirmed > f.flushed || f.lost != nil && f.lost.Kind == gapUndecodable // the slot would have to read the damaged log
-	if !f.slot.usable() || r.Slot == "" && stuck {
-		f.slot, err = r.createSlot(ctx, r.DB, f.server.Version, f.slot)
+	if !f.slot.usable() || r.Slot == "" && stuck || r.hasTemporarySlot() {
+		f.slot, err = r.createSlot(ctx, replication, f.server.Version, f.slot)
 	}
 	return err
 }
@@ -349,7 +354,7 @@ func (r *Reader) warn(s Server) {
 	for _, t := range r.Tables {
 		r.consumer.NoteTable(t.Table)
 	}
-	if s.Unlimited {
+	if s.Unlimited && !r.hasTemporarySlot() {
 		r.noticeOnce("slot-unlimited", fmt.Sprintf("while this job does not run, its replication slot %s retains WAL without a limit, and can fill the "+
 			"database's disk; %s SELECT pg_reload_conf();", r.slot(), howToSet("max_slot_wal_keep_size", "'50GB'")))
 	}

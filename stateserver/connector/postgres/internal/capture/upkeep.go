@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
@@ -86,18 +87,21 @@ func (c *Config) release(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := c.dropPublication(ctx, db, c.name+insertsSuffix); err != nil {
+	own, err := c.ownPublications(ctx, db)
+	if err != nil {
 		return err
 	}
-	return c.dropPublication(ctx, db, c.name)
+	return db.Exec(ctx, pgquery.ReturnIdentities(c.Spec.Topics, own)+dropPublications(own))
 }
 
-func (c *Config) dropPublication(ctx context.Context, db *Session, name string) error {
-	owned, err := pgquery.Value[bool](ctx, db.Get, "SELECT bool_or(pg_has_role(pubowner, 'USAGE')) AND "+mayWrite+" FROM pg_publication WHERE pubname = $1", name)
-	if err != nil || !owned || c.Publication == name {
-		return err
-	}
-	return db.Exec(ctx, "DROP PUBLICATION IF EXISTS "+pgquery.Quote(name))
+// ownPublications returns the names of the publications that the source has created, and may drop.
+func (c *Config) ownPublications(ctx context.Context, db *Session) ([]string, error) {
+	const sql = "SELECT json_agg(pubname) FROM pg_publication WHERE pubname IN ($1, $2) AND pubname <> $3 AND pg_has_role(pubowner, 'USAGE') AND " + mayWrite
+	return pgquery.Value[[]string](ctx, db.Get, sql, c.name, c.name+insertsSuffix, c.Publication)
+}
+
+func dropPublications(names []string) string {
+	return lists.Join(names, "", func(name string) string { return "DROP PUBLICATION IF EXISTS " + pgquery.Quote(name) + "; " })
 }
 
 // parseForSlot ignores the tables, of which a SQL job may have more than a specification without its plan.

@@ -10,6 +10,11 @@ import (
 
 // CheckDefinitions implements [capture.Consumer].
 func (r *consumer) CheckDefinitions(ctx context.Context, tables []*capture.Table) error {
+	if r.Separate && tables != nil {
+		if err := r.postponeLocked(ctx, tables); err != nil {
+			return err
+		}
+	}
 	if r.rules.defersChecks && tables != nil { // a check precedes the first Open anyway
 		r.usesCheckedAt = time.Now()
 		return nil

@@ -4,12 +4,14 @@ package sqlsource
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	sqltuple "github.com/holdfast-io/holdfast/internal/sql/tuple"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgrecompute"
 )
 
@@ -29,6 +31,7 @@ type consumer struct {
 	// of the premises that a lock has kept from being checked.
 	emitted             []pgrecompute.Status
 	outdated, unchecked map[int]string
+	postponed           postponed
 	// `considered` has the tables that have had their chance of a sorted scan.
 	considered map[string]bool
 	// `reasons` has the encoded cause for each Clear that is due. It is not stored, so a restored source may clear a table without one.
@@ -57,6 +60,7 @@ func newConsumer(c rules, options source.OpenOptions) (_ *consumer, err error) {
 		rules: &c, emitted: make([]pgrecompute.Status, len(c.Spec.SQL.GetSource().GetRelations())),
 		outdated: map[int]string{}, unchecked: map[int]string{}, considered: map[string]bool{}, reasons: map[int]string{},
 		removals: map[*capture.Followed]*removal{}, detachPatience: defaultDetachPatience,
+		postponed: postponed{keys: c.TableKeys, oids: map[string]uint32{}, holds: map[int]string{}, resumed: map[int]string{}},
 	}
 	r.Reader, err = capture.NewReader(c.Config, options, r)
 	if c.Separate {
@@ -84,6 +88,13 @@ func (r *consumer) Fill(ctx context.Context, b *source.Batch, limit int) error {
 	}
 	r.restFromChecks()
 	err := r.advance(ctx, b, limit)
+	if errors.Is(err, errOtherTables) {
+		r.Disconnect()
+		return nil
+	}
+	if pgquery.HasCode(err, pgquery.LockNotAvailable) {
+		r.postponed.timedOutAt = time.Now()
+	}
 	culprit := culpritOf(err)
 	err = r.Unpublish(ctx, err)
 	if culprit != nil && capture.StopsJob(err) && r.giveUp(culprit, err) {
@@ -101,6 +112,8 @@ func (r *consumer) advance(ctx context.Context, b *source.Batch, limit int) (err
 	switch s, removing := &r.status, r.dueRemoval(); {
 	case s.op == 0: // connecting may take long, so a status comes first
 		return nil
+	case r.isResumeDue():
+		return r.resumeUnlocked(ctx)
 	case len(r.TableKeys) == 0:
 		r.ForgetTables()
 		return backoff.Sleep(ctx, capture.PollWait)
@@ -130,6 +143,12 @@ func (r *consumer) advance(ctx context.Context, b *source.Batch, limit int) (err
 func (r *consumer) ReadTable(ctx context.Context, t *capture.Followed) error {
 	if planOf(t.Table).watched {
 		return r.skipReading(ctx, t)
+	}
+	if r.Separate {
+		if err := r.FindLock(ctx, t); err != nil || t.Lock != nil {
+			r.scan.close()
+			return err
+		}
 	}
 	if len(t.Key) == 0 || r.scan.db != nil { // a scan may still be waiting for a snapshot that counts
 		return r.beginScan(ctx, t)

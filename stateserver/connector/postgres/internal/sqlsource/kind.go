@@ -40,7 +40,8 @@ func (c *rules) choose() {
 	plan := c.Spec.SQL.GetSource()
 	c.Policy = capture.Policy{
 		Parameters: map[string]string{"IntervalStyle": "postgres"}, RowsMode: capture.ReadOnly,
-		Probed: true, Prepares: true, Heals: true, Streams: true, TakesWideRows: true, Prunes: true, Separate: plan.GetSeparate(),
+		Probed: true, Prepares: true, Heals: true, TakesWideRows: true, Prunes: true, Separate: plan.GetSeparate(),
+		Temporary: c.Spec.Temporary, Streams: !c.Spec.Temporary, // a streamed change ends its connection
 	}
 	c.choices = choices{
 		proxyRole: func(*capture.Table) string { return "" }, restAfter: never, triesLogin: true,

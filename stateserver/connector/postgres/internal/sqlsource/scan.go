@@ -64,7 +64,7 @@ func (r *consumer) beginScan(ctx context.Context, t *capture.Followed) (err erro
 	if err := s.db.Get(ctx, &process, "SELECT pg_backend_pid() AS pid"); err != nil {
 		return err
 	}
-	if err := start(r.DB, fmt.Sprintf(guardLoop, process.PID)); err != nil {
+	if err := r.DB.Start(fmt.Sprintf(guardLoop, process.PID)); err != nil {
 		return err
 	}
 	_, names := t.Current.BlankRow()
@@ -157,12 +157,7 @@ func (s *scan) close() {
 	*s = scan{}
 }
 
-// start sends statements without waiting for them. Until awaitIdle, the session may only be asked whether it has ended.
-func start(s *capture.Session, sql string) error {
-	s.Conn.Frontend().SendQuery(&pgproto3.Query{String: sql})
-	return s.Conn.Frontend().Flush()
-}
-
+// awaitIdle waits for the statements of [capture.Session.Start]. Until then, the session may only be asked whether it has ended.
 func awaitIdle(ctx context.Context, s *capture.Session) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second) // if the statements have failed early, `ended` has taken the answer
 	defer cancel()

@@ -65,6 +65,8 @@ func (r *consumer) readingHold(t *capture.Followed) string {
 	switch {
 	case t.Reading == nil:
 		return r.removalHold(t)
+	case t.Lock != nil:
+		return lockHold(t.Lock.Table, t.Lock.Process)
 	case r.Waits != "":
 		return t.DescribeReading() + "; " + r.Waits
 	}
@@ -79,9 +81,9 @@ func (r *consumer) relationStatuses() []pgrecompute.Status {
 			all[plan.index].Hold = r.readingHold(t)
 		}
 	}
-	r.recomputed.Describe(all, r.outdated)
+	r.recomputed.Describe(all, r.watchedHold)
 	for i := range all {
-		all[i].Hold = cmp.Or(r.outdated[i], r.unchecked[i], all[i].Hold)
+		all[i].Hold = cmp.Or(r.outdated[i], r.unchecked[i], r.postponed.holds[i], all[i].Hold)
 	}
 	return all
 }
