@@ -131,13 +131,15 @@ type running struct {
 }
 
 func (u terminal) start(script string, flags ...string) running {
+	args := append([]string{"sql", "--local", "--database", u.db.URL(), "-c", script}, flags...)
+	return u.spawn([]string{"PGPASSFILE=pgpass", "XDG_CONFIG_HOME=" + u.dir}, args...)
+}
+
+func (u terminal) spawn(env []string, args ...string) running {
 	log, err := os.CreateTemp(u.dir, "log")
 	require.NoError(u.t, err)
 	defer log.Close()
-	p, err := harness.Spawn(harness.Command{
-		Path: harness.Binary(u.t, "holdfast"), Args: append([]string{"sql", "--local", "--database", u.db.URL(), "-c", script}, flags...),
-		Env: []string{"PGPASSFILE=pgpass", "XDG_CONFIG_HOME=" + u.dir}, Dir: u.dir, Stdout: log, Stderr: log,
-	})
+	p, err := harness.Spawn(harness.Command{Path: harness.Binary(u.t, "holdfast"), Args: args, Env: env, Dir: u.dir, Stdout: log, Stderr: log})
 	require.NoError(u.t, err)
 	u.t.Cleanup(p.Kill)
 	return running{p, u.t, log.Name()}
