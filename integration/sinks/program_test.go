@@ -72,39 +72,100 @@ func TestCommitted_BatchesKeepTheirIDs(t *testing.T) {
 	r.expect(stored)
 }
 
-// K17: a restored cluster cannot know what the lost one delivered, and its batches would have higher positions.
-func TestCommitted_AsksAfterTheRestoreOfItsCluster(t *testing.T) {
-	r := newRig(t, 1)
-	var delivered atomic.Int64
-	write := func(rows *holdfast.DataStream[row]) {
+// deliveries counts the batches that the sink of a running program gets.
+type deliveries struct {
+	*rig
+	batches atomic.Int64
+}
+
+func deliver(r *rig) *deliveries {
+	d := &deliveries{rig: r}
+	r.start(r.t.Context(), 1, func(rows *holdfast.DataStream[row]) {
 		holdfast.SinkCommitted(rows, "out", func(context.Context, holdfast.Committed[row]) error {
-			delivered.Add(1)
+			d.batches.Add(1)
 			return nil
 		})
-	}
-	progress := func() {
-		before := delivered.Load()
-		r.awaitSink("more batches", func(*holdfastv1.SinkDescription) bool { return delivered.Load() > before+2 })
-	}
-	r.start(t.Context(), 1, write)
-	progress()
-	backup := scenario.SaveSnapshot(t, r.Cluster, 0)
-	progress()
-	r.KillAll()
-	require.NoError(t, os.RemoveAll(r.Node(0).DataDir))
-	_, err := raftstore.Refound(bytes.NewReader(backup), r.Node(0).DataDir)
-	require.NoError(t, err)
-	r.StartAll()
+	})
+	d.progress()
+	return d
+}
+
+func (d *deliveries) progress() {
+	before := d.batches.Load()
+	d.awaitSink("more batches", func(*holdfastv1.SinkDescription) bool { return d.batches.Load() > before+2 })
+}
+
+// waitsForAnAnswer checks that the sink asks, and delivers nothing until it has the answer.
+func (d *deliveries) waitsForAnAnswer() {
 	asks := func(s *holdfastv1.SinkDescription) bool {
 		return s.Problem.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_SINK_MARKER_LOST
 	}
-	r.awaitSink("the sink to ask", asks)
-	before := delivered.Load()
-	r.awaitSink("new output that waits", func(s *holdfastv1.SinkDescription) bool { return asks(s) && s.Units > 2 })
-	if got := delivered.Load() - before; got > 0 {
-		t.Errorf("%d batches were delivered while the sink asks", got)
+	d.awaitSink("the sink to ask", asks)
+	before := d.batches.Load()
+	d.awaitSink("new output that waits", func(s *holdfastv1.SinkDescription) bool { return asks(s) && s.Units > 2 })
+	if got := d.batches.Load() - before; got > 0 {
+		d.t.Errorf("%d batches were delivered while the sink asks", got)
 	}
-	d := r.MustDescribe(job)
-	require.NoError(t, r.ResolveSink(d.Summary.JobId, d.Sinks[0].Id, false))
-	progress()
+	described := d.MustDescribe(job)
+	require.NoError(d.t, d.ResolveSink(described.Summary.JobId, described.Sinks[0].Id, false))
+	d.progress()
+}
+
+// K17: a restored cluster cannot know what the lost one delivered, and its batches would have higher positions.
+func TestCommitted_AsksAfterTheRestoreOfItsCluster(t *testing.T) {
+	d := deliver(newRig(t, 1))
+	backup := scenario.SaveSnapshot(t, d.Cluster, 0)
+	d.progress()
+	d.KillAll()
+	require.NoError(t, os.RemoveAll(d.Node(0).DataDir))
+	_, err := raftstore.Refound(bytes.NewReader(backup), d.Node(0).DataDir)
+	require.NoError(t, err)
+	d.StartAll()
+	d.waitsForAnAnswer()
+}
+
+// K17: after a recovery, the sink asks only if the job's directory has a checkpoint that the survivor does not know.
+func TestCommitted_AsksAfterARecoveryThatLosesCheckpoints(t *testing.T) {
+	t.Run("behind", func(t *testing.T) {
+		d := deliver(newRig(t, 3))
+		survivor := d.Followers()[0]
+		d.WaitCaughtUp(survivor)
+		d.Kill(survivor)
+		d.progress()
+		d.WaitExported(job, d.Completed(job))
+		recoverOn(d.rig, survivor)
+		d.waitsForAnAnswer()
+	})
+	t.Run("up to date", func(t *testing.T) {
+		d := deliver(newRig(t, 3))
+		leader := d.Leader().Index
+		for _, i := range d.Followers() {
+			d.Kill(i)
+		}
+		recoverOn(d.rig, leader)
+		d.progress()
+	})
+}
+
+// recoverOn kills all nodes, and makes a new cluster of the survivor.
+func recoverOn(r *rig, survivor int) {
+	for i := range r.Size() {
+		if r.Running(i) {
+			r.Kill(i)
+		}
+		if i != survivor {
+			r.Retire(i)
+		}
+	}
+	r.Start(survivor)
+	r.Until("the recovery", func() error {
+		client := holdfastv1.NewClusterServiceClient(r.Conn(survivor))
+		look, err := client.RecoverCluster(r.t.Context(), &holdfastv1.RecoverClusterRequest{})
+		if err == nil {
+			_, err = client.RecoverCluster(r.t.Context(), &holdfastv1.RecoverClusterRequest{Confirmation: look.Confirmation})
+		}
+		return err
+	})
+	r.Kill(survivor)
+	r.Start(survivor)
 }

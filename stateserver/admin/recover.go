@@ -44,11 +44,25 @@ func (c *clusterService) RecoverCluster(ctx context.Context, r *holdfastv1.Recov
 		out.Jobs = jobs
 		return out, nil
 	}
-	if err := node.BeginRecovery(ctx); err != nil {
+	if err := node.BeginRecovery(ctx, c.upToDate(s.State.View, jobs)...); err != nil {
 		return nil, recoveryError(err, node.ID())
 	}
 	out.Begun = true
 	return out, nil
+}
+
+// upToDate returns the ids of the jobs whose directory was searched, and has no checkpoint that the survivor does not know.
+func (c *clusterService) upToDate(view *coordinator.View, jobs []*holdfastv1.RecoveredJob) (ids []string) {
+	searched := map[string]bool{}
+	for _, d := range view.JobDirectories() {
+		searched[d.JobID] = c.s.cfg.Storages != nil
+	}
+	for _, j := range jobs {
+		if searched[j.JobId] && j.NewerCheckpoint == "" && j.StorageError == "" {
+			ids = append(ids, j.JobId)
+		}
+	}
+	return ids
 }
 
 func recoveryError(err error, node string) error {
