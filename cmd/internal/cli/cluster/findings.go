@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/grpctls"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -90,7 +90,7 @@ func problems(answers []*holdfastv1.ClusterServiceDescribeResponse, newest *hold
 				if p.Warning {
 					level = levelNote
 				}
-				if f := (finding{level, strings.ToUpper(p.Resource), m.Name, view.Printable(p.Message), p.Remedy}); !slices.Contains(out, f) {
+				if f := (finding{level, strings.ToUpper(p.Resource), m.Name, render.Printable(p.Message), p.Remedy}); !slices.Contains(out, f) {
 					out = append(out, f)
 				}
 			}

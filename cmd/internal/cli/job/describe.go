@@ -102,7 +102,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 		a.WriteField(w, "reason", "%s", v.Reason.Line())
 	}
 	if v.Results != nil {
-		a.WriteField(w, "results", "%s", view.Printable(cmp.Or(v.Results.Complaint(), v.Results.State)))
+		a.WriteField(w, "results", "%s", render.Printable(cmp.Or(v.Results.Complaint(), v.Results.State)))
 		a.writeViewCauses(w, v.Results)
 	}
 	if v.Locked {
@@ -127,7 +127,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 		a.WriteField(w, "", "%s", v.CheckpointsHeld)
 	}
 	if v.Problem != "" {
-		a.WriteField(w, "held up", "%s", view.Printable(v.Problem))
+		a.WriteField(w, "held up", "%s", render.Printable(v.Problem))
 	}
 	for _, g := range v.Guarantees {
 		a.WriteField(w, "sink", "%s: %s", g.OperatorUID, g.Text)
@@ -172,7 +172,7 @@ func (a *Commands) writeDescription(w io.Writer, v descriptionView) error {
 // writeSinkProblem shows the first problem of a sink, since the job stays RUNNING while output is waiting to be published.
 func (a *Commands) writeSinkProblem(w io.Writer, sinks []view.Sink) {
 	if i := slices.IndexFunc(sinks, func(s view.Sink) bool { return s.Problem != nil }); i >= 0 {
-		a.WriteField(w, "problem", "sink %s: %s", sinks[i].Name(), view.Printable(sinks[i].Problem.Line()))
+		a.WriteField(w, "problem", "sink %s: %s", sinks[i].Name(), render.Printable(sinks[i].Problem.Line()))
 	}
 }
 

@@ -17,7 +17,7 @@ const shownMs = 10
 // wait for.
 func (a *Commands) writeSlowest(w io.Writer, v descriptionView) {
 	if f := v.SlowFunction; f != nil {
-		a.WriteField(w, "slowest", "%s: subtask %d spends %s of its time in this function", view.Printable(f.Name), f.Subtask, shareText(&f.MsPerSecond))
+		a.WriteField(w, "slowest", "%s: subtask %d spends %s of its time in this function", render.Printable(f.Name), f.Subtask, shareText(&f.MsPerSecond))
 	} else if i := slices.IndexFunc(v.Flow, func(f flowView) bool { return f.OperatorUID == v.SlowestOperator }); i >= 0 {
 		f := v.Flow[i]
 		a.WriteField(w, "slowest", "%s: subtask %d is busy %s of the time, and others wait for it", f.OperatorUID, *f.SlowestSubtask, shareText(f.Busy))
@@ -28,7 +28,7 @@ func functionTable(functions []jobview.Function) render.Table {
 	t := render.Table{Header: []string{"FUNCTION", "OPERATOR", "SLOWEST SUBTASK", "TIME"}}
 	for _, f := range functions {
 		if f.MsPerSecond >= shownMs {
-			t.Add(view.Printable(f.Name), f.OperatorUID, f.Subtask, shareText(&f.MsPerSecond))
+			t.Add(render.Printable(f.Name), f.OperatorUID, f.Subtask, shareText(&f.MsPerSecond))
 		}
 	}
 	return t
@@ -36,7 +36,7 @@ func functionTable(functions []jobview.Function) render.Table {
 
 // process returns the name of a process for a table.
 func (v descriptionView) process(id string) string {
-	return view.OrDash(view.Printable(jobview.ProcessName(&holdfastv1.JobDescription{Processes: v.Processes}, id)))
+	return view.OrDash(render.Printable(jobview.ProcessName(&holdfastv1.JobDescription{Processes: v.Processes}, id)))
 }
 
 func processTable(v descriptionView) render.Table {
@@ -49,7 +49,7 @@ func processTable(v descriptionView) render.Table {
 	}
 	for _, p := range v.Processes {
 		if n := running[p.GetProcessId()]; n > 0 {
-			t.Add(v.process(p.GetProcessId()), view.OrDash(view.Printable(p.GetRelease())), view.OrDash(view.Printable(p.GetClient())), n)
+			t.Add(v.process(p.GetProcessId()), view.OrDash(render.Printable(p.GetRelease())), view.OrDash(render.Printable(p.GetClient())), n)
 		}
 	}
 	return t

@@ -129,7 +129,7 @@ the rollback drops that output. The earlier version then processes the same inpu
 func (a *Commands) announce(ctx context.Context, c *connect.Cluster, r *holdfastv1.RollbackRequest) error {
 	now, err := jobs.Describe(ctx, c, r.GetJob())
 	for _, line := range rollbackNotes(now, r.GetFromTakeOver()) {
-		fmt.Fprintln(a.Stderr, view.Printable(line))
+		fmt.Fprintln(a.Stderr, render.Printable(line))
 	}
 	return err
 }
@@ -170,7 +170,7 @@ func (a *Commands) checkRollback(ctx context.Context, c *connect.Cluster, r *hol
 	lost := jobspec.CheckKeptStates(now.GetSpec().GetOperators(), was.Spec, jobspec.Accepted{})
 	if lost.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
 		fmt.Fprintf(a.Stderr, "warning: generation %d does not have %s, so each value that it writes loses that field for good\n",
-			was.Generation, view.Printable(lost.GetMetadata()["drop"]))
+			was.Generation, render.Printable(lost.GetMetadata()["drop"]))
 	}
 	return nil
 }

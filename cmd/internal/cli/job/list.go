@@ -170,13 +170,13 @@ func (a *Commands) writeJobs(w io.Writer, list []listedJob, f listFlags) error {
 			notes = append(notes, fmt.Sprintf("%s has dropped %s (%s); `holdfast describe` says where and why", j.Name, view.Plural(j.Count(), "record", "records"), j.Reasons()))
 		}
 		if j.Problem != "" {
-			notes = append(notes, fmt.Sprintf("%s is held up: %s", j.Name, view.Printable(j.Problem)))
+			notes = append(notes, fmt.Sprintf("%s is held up: %s", j.Name, render.Printable(j.Problem)))
 		}
 		if j.CheckpointsHeld != "" {
 			notes = append(notes, j.Name+": "+j.CheckpointsHeld)
 		}
 		if complaint := j.Results.Complaint(); complaint != "" {
-			notes = append(notes, fmt.Sprintf("the results of %s are not current (%s)", j.Name, view.Printable(complaint)))
+			notes = append(notes, fmt.Sprintf("the results of %s are not current (%s)", j.Name, render.Printable(complaint)))
 		} else if j.reason != "" {
 			notes = append(notes, fmt.Sprintf("%s is SUSPENDED: %s", j.Name, j.reason))
 		}

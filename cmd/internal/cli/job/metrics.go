@@ -10,7 +10,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
@@ -62,7 +61,7 @@ func metricTable(metrics []metricView) render.Table {
 		} else if m.Subtasks > 1 {
 			distribution = fmt.Sprintf("%.10g to %.10g in %d subtasks", m.Min, m.Max, m.Subtasks)
 		}
-		t.Add(view.Printable(m.Function), view.Printable(strings.TrimPrefix(m.Group+"."+m.Name, ".")), m.Kind, m.Value, distribution)
+		t.Add(render.Printable(m.Function), render.Printable(strings.TrimPrefix(m.Group+"."+m.Name, ".")), m.Kind, m.Value, distribution)
 	}
 	return t
 }

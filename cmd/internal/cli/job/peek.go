@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
@@ -87,10 +86,10 @@ func (a *Commands) writeSample(w io.Writer, kind string, s sampleView) {
 		about += ", event time " + render.Time(*s.TimestampMs)
 	}
 	if s.Key != "" {
-		about += ", key " + view.Printable(s.Key)
+		about += ", key " + render.Printable(s.Key)
 	}
-	fmt.Fprintf(w, "%s %s\n  %s\n", a.Style.Bold(kind), a.Style.Dim(about), view.Printable(s.Value))
+	fmt.Fprintf(w, "%s %s\n  %s\n", a.Style.Bold(kind), a.Style.Dim(about), render.Printable(s.Value))
 	if s.Detail != "" {
-		fmt.Fprintf(w, "  %s\n", view.Printable(s.Detail))
+		fmt.Fprintf(w, "  %s\n", render.Printable(s.Detail))
 	}
 }

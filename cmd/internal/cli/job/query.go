@@ -15,7 +15,7 @@ import (
 func (a *Commands) writeHolds(w io.Writer, query []jobview.QueryPart) {
 	for _, part := range query {
 		if part.Held != "" {
-			a.WriteField(w, "held", "%s: %s", part.OperatorUID, view.Printable(part.Held))
+			a.WriteField(w, "held", "%s: %s", part.OperatorUID, render.Printable(part.Held))
 		}
 	}
 }
@@ -23,7 +23,7 @@ func (a *Commands) writeHolds(w io.Writer, query []jobview.QueryPart) {
 func queryTable(query []jobview.QueryPart) render.Table {
 	t := render.Table{Header: []string{"OPERATOR", "SUBTASKS", "ROWS IN", "ROWS OUT", "STATE", "PART OF THE QUERY"}}
 	for _, part := range query {
-		t.Add(part.OperatorUID, part.Subtasks, part.RowsIn, part.RowsOut, bytesize.Format(part.StateBytes), view.Printable(part.Description))
+		t.Add(part.OperatorUID, part.Subtasks, part.RowsIn, part.RowsOut, bytesize.Format(part.StateBytes), render.Printable(part.Description))
 	}
 	return t
 }
@@ -32,7 +32,7 @@ func queryTable(query []jobview.QueryPart) render.Table {
 func (a *Commands) writeViewCauses(w io.Writer, results *jobview.Results) {
 	for _, v := range results.ByUrgency() {
 		if v.Cause != "" && v.Cause != results.Cause && !strings.Contains(results.Cause, v.Name+": "+v.Cause) {
-			a.WriteField(w, v.State, "%s: %s", view.Printable(v.Name), view.Printable(v.Cause))
+			a.WriteField(w, v.State, "%s: %s", render.Printable(v.Name), render.Printable(v.Cause))
 		}
 	}
 }
@@ -41,10 +41,10 @@ func viewTable(results *jobview.Results) render.Table {
 	t := render.Table{Header: []string{"VIEW", "MODE", "STATE", "LAG", "TABLE SIZE", "STATE SIZE"}}
 	for _, v := range results.ByUrgency() {
 		if !v.IsMeasured() {
-			t.Add(view.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, "-", "-", "-")
+			t.Add(render.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, "-", "-", "-")
 			continue
 		}
-		t.Add(view.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, view.DurationText(v.LagMs), bytesize.Format(v.TableBytes), bytesize.Format(v.StateBytes))
+		t.Add(render.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, view.DurationText(v.LagMs), bytesize.Format(v.TableBytes), bytesize.Format(v.StateBytes))
 	}
 	return t
 }

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
@@ -78,7 +77,7 @@ func printNew(w io.Writer, known, lines []*holdfastv1.LogLine) {
 func lineText(l *holdfastv1.LogLine) string {
 	parts := strings.Split(strings.TrimRight(l.Text, "\n"), "\n")
 	for i, part := range parts {
-		parts[i] = view.Printable(strings.ReplaceAll(part, "\t", "  "))
+		parts[i] = render.Printable(strings.ReplaceAll(part, "\t", "  "))
 	}
-	return fmt.Sprintf("%s %-5s %s %s", render.Time(l.TimeMs), l.Level, view.Printable(jobview.NameOf(l.Process)), strings.Join(parts, "\n    "))
+	return fmt.Sprintf("%s %-5s %s %s", render.Time(l.TimeMs), l.Level, render.Printable(jobview.NameOf(l.Process)), strings.Join(parts, "\n    "))
 }

@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/engine/sinkwatch"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
@@ -22,7 +22,7 @@ func (r *runner) warnOfSinks(job *holdfastv1.JobDescription) {
 	var blocked []string
 	for _, b := range jobview.Blockages(job) {
 		if !slices.Contains(r.blocked, b.Text) {
-			r.app.Note("%s", view.Printable(b.Text))
+			r.app.Note("%s", render.Printable(b.Text))
 		}
 		blocked = append(blocked, b.Text)
 	}

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -54,9 +54,9 @@ func writeReport(w io.Writer, report *pgcheck.Report) error {
 	var text strings.Builder
 	incremental := 0
 	for _, v := range report.Views {
-		fmt.Fprintf(&text, "%s: %s\n", view.Printable(v.Schema+"."+v.Name), v.Mode)
+		fmt.Fprintf(&text, "%s: %s\n", render.Printable(v.Schema+"."+v.Name), v.Mode)
 		for _, reason := range v.Reasons {
-			fmt.Fprintf(&text, "    %s\n", view.Printable(reason))
+			fmt.Fprintf(&text, "    %s\n", render.Printable(reason))
 		}
 		if v.Mode == bind.Incremental {
 			incremental++
@@ -65,10 +65,10 @@ func writeReport(w io.Writer, report *pgcheck.Report) error {
 	fmt.Fprintf(&text, "%d of %d materialized views would be incremental\n", incremental, len(report.Views))
 	writeDisk(&text, report)
 	for _, missing := range report.SetUp {
-		fmt.Fprintf(&text, "to set up: %s\n", view.Printable(missing))
+		fmt.Fprintf(&text, "to set up: %s\n", render.Printable(missing))
 	}
 	for _, warning := range report.Warnings {
-		fmt.Fprintf(&text, "warning: %s\n", view.Printable(warning))
+		fmt.Fprintf(&text, "warning: %s\n", render.Printable(warning))
 	}
 	_, err := io.WriteString(w, text.String())
 	return err
@@ -82,10 +82,10 @@ func writeDisk(text *strings.Builder, report *pgcheck.Report) {
 	fmt.Fprintf(text, "    %s for the tables, which the views share\n", bytesize.Format(report.Disk.TablesBytes))
 	for _, v := range report.Views {
 		if v.DiskBytes != nil {
-			fmt.Fprintf(text, "    %s for %s\n", bytesize.Format(*v.DiskBytes), view.Printable(v.Schema+"."+v.Name))
+			fmt.Fprintf(text, "    %s for %s\n", bytesize.Format(*v.DiskBytes), render.Printable(v.Schema+"."+v.Name))
 		}
 	}
 	for _, table := range report.Disk.Unanalyzed {
-		fmt.Fprintf(text, "    this is a guess, because %s has never been analyzed or hides its statistics from you; run ANALYZE on it\n", view.Printable(table))
+		fmt.Fprintf(text, "    this is a guess, because %s has never been analyzed or hides its statistics from you; run ANALYZE on it\n", render.Printable(table))
 	}
 }

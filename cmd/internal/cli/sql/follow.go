@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -76,16 +77,16 @@ func (f *follower) outcome() (done bool, _ error) {
 		return false, nil
 	case now == holdfastv1.JobStatus_JOB_STATUS_FINISHED:
 		if blocked := jobview.Blockages(f.last); len(blocked) > 0 {
-			return true, exit.Errorf(exit.Refused, "%s", view.Printable(blocked[0].Text))
+			return true, exit.Errorf(exit.Refused, "%s", render.Printable(blocked[0].Text))
 		}
 		return view.UnpublishedUnits(view.SinksOf(f.last.GetSinks())) == 0, nil
 	case f.last.GetSummary().GetResults().GetState() == jobview.Stopped && !jobs.Ended(now):
-		return true, exit.Errorf(exit.Failure, "%s", view.Printable(f.last.GetSummary().GetResults().GetCause()))
+		return true, exit.Errorf(exit.Failure, "%s", render.Printable(f.last.GetSummary().GetResults().GetCause()))
 	case now == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED && !f.awaitsDatabase():
 		why, _ := cause.OfSuspension(f.last.GetReason())
-		return true, exit.Errorf(exit.Failure, "%s", view.Printable(why.String()))
+		return true, exit.Errorf(exit.Failure, "%s", render.Printable(why.String()))
 	case jobs.Ended(now):
-		return true, exit.Errorf(exit.Failure, "the job has ended: %s", view.Printable(cmp.Or(f.last.GetReason().GetMessage(), "it was cancelled")))
+		return true, exit.Errorf(exit.Failure, "the job has ended: %s", render.Printable(cmp.Or(f.last.GetReason().GetMessage(), "it was cancelled")))
 	}
 	return false, nil
 }
@@ -128,7 +129,7 @@ func (f *follower) warn(since time.Time) {
 	for _, text := range warnings {
 		if !f.said[text] {
 			f.said[text] = true
-			f.Note("warning: %s", view.Printable(text))
+			f.Note("warning: %s", render.Printable(text))
 		}
 	}
 }
@@ -143,7 +144,7 @@ func (f *follower) reportLate() {
 // report says when the results become current, and why they are not.
 func (f *follower) report() {
 	for _, line := range f.news.update(f.last.GetSummary().GetResults(), time.Now()) {
-		f.Note("%s", view.Printable(line))
+		f.Note("%s", render.Printable(line))
 	}
 	state, urgent := f.currentState()
 	if state == "" || state == f.state || !urgent && time.Since(f.stateAt) < progressEvery {
@@ -154,7 +155,7 @@ func (f *follower) report() {
 	if f.maintains() {
 		state = stamped(f.stateAt, state)
 	}
-	f.Note("%s", view.Printable(state))
+	f.Note("%s", render.Printable(state))
 }
 
 func (f *follower) currentState() (text string, urgent bool) {

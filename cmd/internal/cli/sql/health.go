@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
@@ -61,11 +61,11 @@ func (c *command) checkHealth(ctx context.Context, current bool) error {
 		return err
 	}
 	if why := ailment(job); why != "" {
-		return exit.Errorf(exit.Failure, "%s: %s", c.name, view.Printable(why))
+		return exit.Errorf(exit.Failure, "%s: %s", c.name, render.Printable(why))
 	}
 	err = c.Print(jobview.ResultsOf(job), func(w io.Writer) error {
 		for _, line := range new(viewStates).update(job.Results, time.Now()) {
-			fmt.Fprintln(w, view.Printable(line))
+			fmt.Fprintln(w, render.Printable(line))
 		}
 		return nil
 	})

@@ -75,7 +75,7 @@ var numberType = regexp.MustCompile(`^(smallint|integer|bigint|real|double preci
 func (p *printer) cell(column *holdfastv1.SqlColumn, f tuple.Field) string {
 	switch text := string(f.Text); {
 	case !p.json:
-		return view.Printable(text)
+		return render.Printable(text)
 	case f.Presence == tuple.Null:
 		return "null"
 	case column.GetType() == "boolean":
@@ -113,7 +113,7 @@ func (p *printer) layOut() {
 	}
 	var names, rules []string
 	for i, column := range p.columns {
-		names = append(names, view.Printable(column.GetName()))
+		names = append(names, render.Printable(column.GetName()))
 		p.widths[i] = max(p.widths[i], utf8.RuneCountInString(names[i]))
 		for _, l := range p.page {
 			p.widths[i] = max(p.widths[i], utf8.RuneCountInString(l.cells[i]))

@@ -12,10 +12,10 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -100,12 +100,12 @@ func (c *command) refuse(message string) error {
 
 func printableLines(text string) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	return lists.Join(lines, "\n", func(line string) string { return view.Printable(strings.ReplaceAll(line, "\t", " ")) })
+	return lists.Join(lines, "\n", func(line string) string { return render.Printable(strings.ReplaceAll(line, "\t", " ")) })
 }
 
 func (c *command) printWarnings(answer *holdfastv1.SubmitSqlResponse) {
 	for _, warning := range answer.GetWarnings() {
-		c.Note("warning: %s", view.Printable(warning))
+		c.Note("warning: %s", render.Printable(warning))
 	}
 }
 

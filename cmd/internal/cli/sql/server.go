@@ -11,11 +11,11 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
-	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/readiness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -78,7 +78,7 @@ func (s *server) serve(ctx context.Context) error {
 func (s *server) say(format string, args ...any) {
 	if line := fmt.Sprintf(format, args...); line != s.said {
 		s.said = line
-		s.Note("%s", view.Printable(stamped(time.Now(), line)))
+		s.Note("%s", render.Printable(stamped(time.Now(), line)))
 	}
 }
 
@@ -165,10 +165,10 @@ func (s *server) watch(ctx context.Context, seen *viewStates) error {
 		}
 		answered = time.Now()
 		for _, line := range news.update(job.GetResults(), answered) {
-			s.Note("%s", view.Printable(line))
+			s.Note("%s", render.Printable(line))
 		}
 		for _, line := range seen.update(job.GetResults(), answered) {
-			s.Note("%s", view.Printable(stamped(answered, line)))
+			s.Note("%s", render.Printable(stamped(answered, line)))
 		}
 		switch status := job.GetStatus(); {
 		case job == nil, status == holdfastv1.JobStatus_JOB_STATUS_FAILED, status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED:

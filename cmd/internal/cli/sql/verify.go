@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
+	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -93,7 +94,7 @@ func verify(ctx context.Context, app *core.App, r *holdfastv1.VerifySqlRequest) 
 		return last
 	})
 	if last != nil && exit.Reason(last) == "INVALID_REQUEST" {
-		return exit.Errorf(exit.Refused, "%s", view.Printable(status.Convert(last).Message()))
+		return exit.Errorf(exit.Refused, "%s", render.Printable(status.Convert(last).Message()))
 	}
 	if err != nil {
 		return err
@@ -131,7 +132,7 @@ func (all verified) outcome() error {
 
 func (all verified) write(w io.Writer) error {
 	lines := lists.FlatMap(all.Views, func(v verifiedView) []string { return v.lines(all.Position) })
-	_, err := io.WriteString(w, lists.Join(lines, "", func(line string) string { return view.Printable(line) + "\n" }))
+	_, err := io.WriteString(w, lists.Join(lines, "", func(line string) string { return render.Printable(line) + "\n" }))
 	return err
 }
 

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"github.com/holdfast-io/holdfast/cmd/internal/render"
 )
 
 // OrDash returns s, or "-" if s is empty.
@@ -56,6 +54,3 @@ func NodeText(name, id string) string {
 	}
 	return OrDash(id)
 }
-
-// Printable is render.Printable.
-func Printable(text string) string { return render.Printable(text) }
