@@ -29,6 +29,9 @@ func (s *stored) buildGate() *planv1.Operator {
 
 func (s *stored) independent() bool { return s.buildGate().GetGate().GetIndependent() }
 
+// replacesAlone reports whether a build may have wrong rows, and can be replaced without the job's other views.
+func (s *stored) replacesAlone(b build) bool { return b.isDistrusted() && s.independent() }
+
 // continueBuilds completes the submission of a plan that may have lost operators. Such a plan fits only the generation that it comes from.
 func (x *submission) continueBuilds(request *holdfastv1.SubmitRequest, next, earlier *stored) {
 	if earlier == nil || !x.grafts && next.buildGate() == nil {

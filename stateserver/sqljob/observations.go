@@ -180,7 +180,7 @@ func (k *keeper) describeBuilds(d *holdfastv1.JobDescription, rows map[string]po
 			HasReleased: row.HasReleased() || b.Inherited, Position: row.LSN, CommittedAt: row.CommittedAt,
 			Hold: cause.Decode(row.Hold, cause.Waiting), Problem: cause.Decode(row.Problem, cause.Rejected),
 		}
-		if b.isDistrusted() && k.plan.independent() {
+		if k.plan.replacesAlone(b) {
 			seen.Version = distrustedVersion
 		}
 		if b.mode.Query.GetPeriodic() != "" {
