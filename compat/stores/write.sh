@@ -43,7 +43,7 @@ reaches() { # reaches STATUS JOB... - waits until each has it, and a few checkpo
     done
   done
 }
-kill_programs() { jobs -pr | xargs -r kill -KILL; }
+kill_programs() { jobs -p | xargs -r kill -KILL 2>/dev/null || true; }
 cleanup() {
   kill_programs
   nodes stop --hard 2>/dev/null || true
@@ -84,6 +84,9 @@ start running-rocksdb -backend rocksdb -storage "file://$root/files/checkpoints"
 reaches RUNNING running-{memory,filesystem,rocksdb}
 holdfast snapshot save "$root/files/backup.snap" >&2
 holdfast list >&2
+# Let the log settle. The next leader may commit or drop an entry that only some nodes have, so no expected value would hold.
+jobs -pr | xargs -r kill -STOP
+sleep 0.7
 nodes stop --hard
 kill_programs
 
