@@ -146,7 +146,7 @@ def test_truncated_partition_is_fetched_before_the_seek(fake, source):
     broker.do("cut", "t", 0, 2)
     reader = source(broker).open()
     reader._consumer = Slow(reader._consumer)
-    reader._assign([split(4, 0)])
+    reader._assign([split(4, 0)], accept_gap=False)
     assert gap(reader) == ("truncated", 4, 2)
 
 
