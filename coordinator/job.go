@@ -173,7 +173,7 @@ func (m *Machine) judgeName(c *internalv1.SubmitJob, spec *holdfastv1.JobSpec) *
 			return &internalv1.CommandResult{JobId: old.JobId, Joined: true}
 		case !Ended(old.Status):
 			return refusal(Failure(holdfastv1.ErrorReason_ERROR_REASON_JOB_SPEC_DIFFERS,
-				fmt.Sprintf("a job %q runs with another specification, and a new version takes it over only once every node of the cluster has this release (docs/upgrades.md)", spec.Name), "job_id", old.JobId))
+				fmt.Sprintf("a job %q runs with another specification, and a new version takes it over only once every node of the cluster has this release (docs/guides/upgrades.md)", spec.Name), "job_id", old.JobId))
 		}
 		return m.judgeEnded(c, endedName(old), old)
 	}

@@ -13,7 +13,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/limits.md). The machine stores the quotas and refuses
+// Quotas limit what a job, the jobs of one user, or all jobs may use (docs/reference/limits.md). The machine stores the quotas and refuses
 // jobs with too many subtasks. Byte quotas are enforced by the driver, which can afford to add up all jobs once a second; Apply
 // could not do that for each flush.
 

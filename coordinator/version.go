@@ -42,10 +42,10 @@ func (v Versions) Check(cluster uint32) error {
 	switch {
 	case cluster > v.Max:
 		return fmt.Errorf("%w: the cluster is at version %d, this build supports %s: start the node with a newer build, "+
-			"since a cluster version never goes down (see docs/upgrades.md)", ErrClusterVersion, cluster, v)
+			"since a cluster version never goes down (see docs/guides/upgrades.md)", ErrClusterVersion, cluster, v)
 	case cluster < v.Min:
 		return fmt.Errorf("%w: the cluster is at version %d, this build supports %s: upgrade all nodes to a release in between first "+
-			"(see docs/upgrades.md)", ErrClusterVersion, cluster, v)
+			"(see docs/guides/upgrades.md)", ErrClusterVersion, cluster, v)
 	}
 	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -86,6 +87,31 @@ func TestPages_LanguagesHasTheExamples(t *testing.T) {
 			if !strings.Contains(read(path), line) {
 				t.Errorf("docs/guides/languages.md has %q, and %s does not", line, path)
 			}
+		}
+	}
+}
+
+var (
+	namedPage = regexp.MustCompile(`\bdocs/[a-z/-]+\.md(#[a-z0-9-]+)?`)
+	heading   = regexp.MustCompile(`(?m)^#+ +(.*)$`)
+	// notInAnchor matches the characters that GitHub leaves out of the anchor of a heading.
+	notInAnchor = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+)
+
+func TestPages_ThatTheSourceNamesExist(t *testing.T) {
+	root := harness.ModuleRoot(t)
+	names := namedPage.FindAllString(productionCode(t, root), -1)
+	if len(names) < 50 {
+		t.Fatalf("the source names only %d pages", len(names))
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		path, anchor, _ := strings.Cut(name, "#")
+		page, err := os.ReadFile(filepath.Join(root, path))
+		isNamed := func(m []string) bool {
+			return strings.ReplaceAll(notInAnchor.ReplaceAllString(strings.ToLower(m[1]), ""), " ", "-") == anchor
+		}
+		if err != nil || anchor != "" && !slices.ContainsFunc(heading.FindAllStringSubmatch(string(page), -1), isNamed) {
+			t.Errorf("the source names %s, which does not exist", name)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func TestPeerPort_BadPeers(t *testing.T) {
 	waiting := newTestNode(t, cfg)
 	waiting.mustStart()
 	const supported = "the cluster version is not supported: the cluster is at version 2, this build supports version 1 only: " +
-		"start the node with a newer build, since a cluster version never goes down (see docs/upgrades.md)"
+		"start the node with a newer build, since a cluster version never goes down (see docs/guides/upgrades.md)"
 	for _, c := range []struct {
 		name     string
 		from, to *testNode
@@ -129,11 +129,11 @@ func TestPeerPort_AnotherProtocolVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	a, err := readAnswer(conn)
-	want := "raftstore: bad handshake: another version of the peer protocol: node " + tn.ID() + " (n1) speaks version 1, but the caller speaks version 9; run builds of releases that work together, see docs/upgrades.md"
+	want := "raftstore: bad handshake: another version of the peer protocol: node " + tn.ID() + " (n1) speaks version 1, but the caller speaks version 9; run builds of releases that work together, see docs/guides/upgrades.md"
 	if err != nil || a.err() == nil || a.err().Error() != want {
 		t.Errorf("the dialer is told\ngot  %v, %v\nwant %s", a.err(), err, want)
 	}
-	const told = "raftstore: bad handshake: another version of the peer protocol: the other node speaks version 9, this build version 1; run builds of releases that work together, see docs/upgrades.md"
+	const told = "raftstore: bad handshake: another version of the peer protocol: the other node speaks version 9, this build version 1; run builds of releases that work together, see docs/guides/upgrades.md"
 	waitFor(t, "the line in the log", func() bool {
 		return log.has(`msg="a peer connection ended in its handshake" component=peerport remote=` + conn.LocalAddr().String() + ` err="` + told + `"`)
 	})

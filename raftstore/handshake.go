@@ -79,7 +79,7 @@ func (e *versionError) Error() string {
 func (e *versionError) Unwrap() error { return errVersion }
 
 // runTogether is the advice that errors give when two builds are incompatible.
-const runTogether = "run builds of releases that work together, see docs/upgrades.md"
+const runTogether = "run builds of releases that work together, see docs/guides/upgrades.md"
 
 // errNotReady is the refusal of a node that has no cluster yet.
 var errNotReady = errors.New("raftstore: peer has no cluster yet")

@@ -62,7 +62,7 @@ nav:
   - Guides:
       - docs/README.md
       - Write a job:
-          - docs/state.md
+          - docs/guides/state.md
           - docs/guides/time.md
           - docs/guides/sql-migrations.md
           - docs/guides/sql-in-programs.md
@@ -71,7 +71,7 @@ nav:
           - docs/guides/languages.md
           - docs/guides/testing-jobs.md
       - Connect it:
-          - docs/kafka.md
+          - docs/guides/kafka.md
           - docs/guides/files.md
           - docs/guides/postgres-setup.md
           - docs/guides/postgres-source.md
@@ -85,15 +85,15 @@ nav:
           - docs/guides/console.md
           - docs/guides/observing.md
           - docs/guides/releases.md
-          - docs/savepoints.md
+          - docs/guides/savepoints.md
       - Run a cluster:
           - docs/guides/packages.md
-          - docs/deployment.md
+          - docs/guides/deployment.md
           - docs/guides/kubernetes.md
-          - docs/sizing.md
-          - docs/security.md
-          - docs/operations.md
-          - docs/upgrades.md
+          - docs/guides/sizing.md
+          - docs/guides/security.md
+          - docs/guides/operations.md
+          - docs/guides/upgrades.md
   - Reference:
       - docs/reference/glossary.md
       - docs/reference/troubleshooting.md
@@ -123,16 +123,16 @@ nav:
       - Clusters:
           - docs/reference/cluster.md
           - docs/reference/storage.md
-          - docs/limits.md
+          - docs/reference/limits.md
           - docs/reference/security.md
           - docs/reference/roles.md
           - docs/reference/upgrades.md
       - Interfaces:
           - docs/reference/api.md
           - reference/commands.md
-          - docs/rest.md
-          - docs/configuration.md
-          - docs/metrics.md
+          - docs/reference/rest.md
+          - docs/reference/configuration.md
+          - docs/reference/metrics.md
           - docs/reference/errors.md
       - The project:
           - docs/reference/performance.md

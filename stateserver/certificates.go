@@ -72,7 +72,7 @@ func (s *Server) certificateProblems() (problems []*holdfastv1.NodeProblem) {
 			continue
 		}
 		p := &holdfastv1.NodeProblem{Resource: "certificate", Message: e.Describe(now), Warning: now.Before(e.At),
-			Remedy: "replace the certificate and its key; the node needs no restart (docs/operations.md#renew-certificates)"}
+			Remedy: "replace the certificate and its key; the node needs no restart (docs/guides/operations.md#renew-certificates)"}
 		if e.IsCA {
 			p.Remedy = "change the CA (docs/reference/security.md#certificates-from-another-ca)"
 		}

@@ -115,7 +115,7 @@ func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration,
 func (e *StreamExecutionEnvironment) EnableExactlyOnce() { e.job.ExactlyOnce = true }
 
 // SetDefaults gives the job the behaviour of a release, "0.3.0" or "0.4.0"; it sets pipeline.defaults. Without it, a job keeps the
-// behaviour that it began with, and a new job gets that of 0.4.0. docs/upgrades.md lists the differences.
+// behaviour that it began with, and a new job gets that of 0.4.0. docs/guides/upgrades.md lists the differences.
 func (e *StreamExecutionEnvironment) SetDefaults(release string) { e.job.Edition = release }
 
 // SetCheckpointTimeout sets how long a checkpoint may take before it is aborted. The default is 10 minutes.

@@ -90,7 +90,7 @@ func WithTaskSlots(n int) Option {
 //	HOLDFAST_READY_FILE       answers readiness probes, as does HOLDFAST_READY_ADDRESS
 //
 // Job settings that the program leaves unset come from the file named by HOLDFAST_CONFIG, and from variables such as
-// HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL; docs/configuration.md lists them. Execute reports invalid settings.
+// HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL; docs/reference/configuration.md lists them. Execute reports invalid settings.
 func GetExecutionEnvironment(options ...Option) *StreamExecutionEnvironment {
 	e := &StreamExecutionEnvironment{job.FromProcess()}
 	e.job.OpenUserFunction = openRichFunction

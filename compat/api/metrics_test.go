@@ -13,7 +13,7 @@ import (
 // TestMetrics compares names, types and labels. The page has them from the registry of a node, which a test of the
 // node holds it to; here one more label is a change too, since it multiplies the series of a query.
 func TestMetrics(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(check.Root(), "docs", "metrics.md"))
+	page, err := os.ReadFile(filepath.Join(check.Root(), "docs", "reference", "metrics.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -22,7 +22,7 @@ func TestMetrics(t *testing.T) {
 		if cells := strings.Split(line, " | "); strings.HasPrefix(line, "| `holdfast_") && len(cells) >= 4 {
 			labels := strings.Split(strings.ReplaceAll(cells[2], "`", ""), ",")
 			metric := strings.TrimSpace(strings.Trim(cells[0], "| `") + " " + cells[1] + " " + strings.TrimSpace(strings.Join(labels, ",")))
-			// In 7dd8138 the label job_name was job, which Prometheus keeps for itself: docs/upgrades.md says what to change.
+			// In 7dd8138 the label job_name was job, which Prometheus keeps for itself: docs/guides/upgrades.md says what to change.
 			today = append(today, metric, strings.Replace(metric, " job_name", " job", 1))
 		}
 	}

@@ -71,6 +71,6 @@ func CheckKeyType(was string, job *holdfastv1.Operator) *holdfastv1.Error {
 		return nil
 	}
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
-		fmt.Sprintf("the keys of operator %q have the type %s in the snapshot, but %s in the job, so no key would find its state; key the stream as it was, or write a savepoint with the new keys (docs/state.md)",
+		fmt.Sprintf("the keys of operator %q have the type %s in the snapshot, but %s in the job, so no key would find its state; key the stream as it was, or write a savepoint with the new keys (docs/guides/state.md)",
 			job.GetUid(), coordinator.Quote(was), coordinator.Quote(now)), "operator_uid", job.GetUid())
 }

@@ -41,7 +41,7 @@ func CheckOperatorStateRestorable(operatorUID string, snapshot, job *holdfastv1.
 }
 
 // `rewrite` is the advice for changes that no migration can handle.
-const rewrite = "declare it as it was, or write a savepoint that converts it (docs/state.md)"
+const rewrite = "declare it as it was, or write a savepoint that converts it (docs/guides/state.md)"
 
 // Typed provides the type fields that all kinds of state descriptors share.
 type Typed interface {
@@ -101,14 +101,14 @@ func compareVersion(snapshot, job Typed, version uint32) string {
 	case now == "" && migrates:
 		return declares + fmt.Sprintf("%s without a migration from version %d; add one", coordinator.Quote(job.GetType()), version)
 	case now == "":
-		return declares + fmt.Sprintf("%s without the migration from version %d, which some values may still need; keep it, or write a savepoint in which all are converted (docs/state.md)",
+		return declares + fmt.Sprintf("%s without the migration from version %d, which some values may still need; keep it, or write a savepoint in which all are converted (docs/guides/state.md)",
 			coordinator.Quote(job.GetType()), version)
 	case was == now || Widens(was, now):
 		return ""
 	case version < job.GetTypeVersion():
-		return declares + fmt.Sprintf("%s; add a migration from version %d (docs/state.md), or declare it as it was", coordinator.Quote(now), version)
+		return declares + fmt.Sprintf("%s; add a migration from version %d (docs/guides/state.md), or declare it as it was", coordinator.Quote(now), version)
 	}
-	return declares + fmt.Sprintf("%s; raise its type version to %d and add a migration from version %d (docs/state.md), or declare it as it was", coordinator.Quote(now), version+1, version)
+	return declares + fmt.Sprintf("%s; raise its type version to %d and add a migration from version %d (docs/guides/state.md), or declare it as it was", coordinator.Quote(now), version+1, version)
 }
 
 // CheckOperatorStateKind refuses a state that is keyed in the snapshot and an operator

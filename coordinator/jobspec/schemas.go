@@ -263,5 +263,5 @@ func (k keptState) remedy(c stateschema.Change) string {
 		return "Keep the type as it was"
 	}
 	version := k.declared.GetTypeVersion()
-	return fmt.Sprintf("Keep the type as it was, or raise the state's type version to %d and add a migration from version %d (docs/state.md)", version+1, version)
+	return fmt.Sprintf("Keep the type as it was, or raise the state's type version to %d and add a migration from version %d (docs/guides/state.md)", version+1, version)
 }

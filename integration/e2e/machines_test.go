@@ -24,7 +24,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/testport"
 )
 
-// site has the machines of docs/deployment.md as directories and loopback addresses, and a job whose output is counted.
+// site has the machines of docs/guides/deployment.md as directories and loopback addresses, and a job whose output is counted.
 type site struct {
 	*reader
 	kafka *kafka.Cluster
@@ -86,7 +86,7 @@ func newSite(t *testing.T, prepare func(*site)) *site {
 }
 
 func (s *site) deploy(prepare func(*site)) {
-	book := s.open("deployment.md", "Three machines with systemd")
+	book := s.open("guides/deployment.md", "Three machines with systemd")
 	s.must("", book.take("holdfast init")+" --port "+s.port+" --peer-port "+s.peerPort)
 	scp, check := book.take("scp"), book.take("holdfast config check")
 	book.take("chown") // all machines have the test's user

@@ -89,7 +89,7 @@ func TestRunbook_IsolatedOldMajority(t *testing.T) {
 func TestRunbook_ChangeTheCAs(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, nil)
-	book := s.open("operations.md", "Change the certificate authorities")
+	book := s.open("guides/operations.md", "Change the certificate authorities")
 	everywhere := func(beginning string) {
 		for _, n := range firstNodes {
 			s.must(n, strings.ReplaceAll(book.take(beginning), "n1", n))

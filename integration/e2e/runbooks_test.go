@@ -28,12 +28,12 @@ func TestRunbook_Nodes(t *testing.T) {
 	for _, n := range firstNodes {
 		s.join(n)
 	}
-	book := s.open("operations.md", "Operations")
+	book := s.open("guides/operations.md", "Operations")
 	for _, command := range book.commands {
 		book.run("", command)
 	}
 
-	book = s.open("operations.md", "Add a node")
+	book = s.open("guides/operations.md", "Add a node")
 	book.run("", "holdfast certificate create")
 	s.must("n4", "mkdir -p /etc/holdfast && cp "+s.path("n1", "etc")+"/* /etc/holdfast && cp n4.crt /etc/holdfast/node.crt && cp n4.key /etc/holdfast/node.key")
 	s.configure("n4", s.path("n1"), s.path("n4"), hostOf("n1"), hostOf("n4"))
@@ -43,12 +43,12 @@ func TestRunbook_Nodes(t *testing.T) {
 	s.await("holdfast cluster status --check", 0, "n4 ")
 	s.flows()
 
-	s.open("operations.md", "Remove a node").run("", "holdfast cluster remove")
+	s.open("guides/operations.md", "Remove a node").run("", "holdfast cluster remove")
 	s.stop("n4")
 	s.flows()
 
 	// The node that is replaced has the first address, and restarts before anybody has removed it.
-	book = s.open("operations.md", "Replace a lost node")
+	book = s.open("guides/operations.md", "Replace a lost node")
 	s.kill("n3")
 	s.wipe("n3")
 	s.start("n3")
@@ -84,7 +84,7 @@ func TestRunbook_RenewCertificates(t *testing.T) {
 		s.must("", book.take("holdfast certificate create admin")+flags)
 	}
 	s := newSite(t, func(s *site) {
-		book = s.open("operations.md", "Renew certificates")
+		book = s.open("guides/operations.md", "Renew certificates")
 		renew(s, " --valid-for 20d")
 	})
 	s.await("holdfast cluster status --check", 0, "prod/tls/client.crt expires at")
@@ -129,7 +129,7 @@ func TestRunbook_LostMajority(t *testing.T) {
 	t.Run("Leader", func(t *testing.T) {
 		t.Parallel()
 		s := newSite(t, nil)
-		book := s.open("operations.md", "Recover from a lost majority")
+		book := s.open("guides/operations.md", "Recover from a lost majority")
 		command := book.take("holdfast cluster recover")
 		s.await(command+" --yes", 5, "nothing was recovered", "3 of 3 voters")
 		s.lead("n1")
@@ -151,7 +151,7 @@ func TestRunbook_LostMajority(t *testing.T) {
 	t.Run("RestartedFollower", func(t *testing.T) {
 		t.Parallel()
 		s := newSite(t, nil)
-		book := s.open("operations.md", "Recover from a lost majority")
+		book := s.open("guides/operations.md", "Recover from a lost majority")
 		command := book.take("holdfast cluster recover")
 		s.lead("n2")
 		s.kill("n3") // so that n1 has every committed entry
@@ -273,7 +273,7 @@ func TestRunbook_Restore(t *testing.T) {
 		if len(savepoints) != 1 {
 			t.Fatalf("the backup has the savepoints %q, want one", savepoints)
 		}
-		book := s.open("operations.md", "Restore")
+		book := s.open("guides/operations.md", "Restore")
 		book.take("holdfast snapshot restore")
 		book.take("systemctl start")
 		s.await(book.take("holdfast cancel"), 0)
@@ -286,7 +286,7 @@ func TestRunbook_Restore(t *testing.T) {
 // backUp follows "Back up", and returns the directory of the scheduled backup.
 func (s *site) backUp() string {
 	s.t.Helper()
-	book := s.open("operations.md", "Back up")
+	book := s.open("guides/operations.md", "Back up")
 	for _, n := range firstNodes {
 		s.configure(n, "\nname:", "\n"+s.here(n, book.blocks["yaml"])+"name:")
 		s.stop(n)
@@ -303,7 +303,7 @@ func (s *site) backUp() string {
 // restore makes a new cluster from the file cluster.snap.
 func (s *site) restore() {
 	s.t.Helper()
-	book := s.open("operations.md", "Restore")
+	book := s.open("guides/operations.md", "Restore")
 	for _, beginning := range []string{"systemctl start", "holdfast cancel", "holdfast run"} {
 		book.take(beginning)
 	}

@@ -39,7 +39,7 @@ func Pods(t testing.TB, o Options) *Cluster {
 	return InProcess(t, o)
 }
 
-// metricsPort is that of docs/deployment.md, as the two others are.
+// metricsPort is that of docs/guides/deployment.md, as the two others are.
 const metricsPort = "9464"
 
 // place gives every pod an IP address that it did not have before.

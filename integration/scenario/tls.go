@@ -95,7 +95,7 @@ func StrangersAreRefused(t *testing.T, c *harness.Cluster) {
 		who, told string
 		settings  grpctls.Settings
 	}{
-		{"without TLS", "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/security.md", grpctls.Settings{}},
+		{"without TLS", "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/guides/security.md", grpctls.Settings{}},
 		{"without a certificate", "it refuses the certificate of this side (tls: certificate required)", settings(func(f *tlsfiles.Files) { f.Cert.Name, f.Key.Name = "", "" })},
 		{"of another authority", "it refuses the certificate of this side (tls: unknown certificate authority)", settings(func(f *tlsfiles.Files) {
 			f.Cert.Name, f.Key.Name = filepath.Join(dir, "stranger.crt"), filepath.Join(dir, "stranger.key")

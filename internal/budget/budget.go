@@ -8,7 +8,7 @@
 //   - Requests, which wait until they fit into [Budget.ForRequests].
 //   - The memory of readers and publishers, which shrinks or waits: see [Buffer].
 //
-// A nil Budget and a nil Account have no limit. docs/limits.md describes the budget for users.
+// A nil Budget and a nil Account have no limit. docs/reference/limits.md describes the budget for users.
 package budget
 
 import (

@@ -5,7 +5,7 @@ import (
 	"net/url"
 )
 
-// Access says how a node authenticates its callers; see docs/security.md. The access rules themselves are stored in the Raft log.
+// Access says how a node authenticates its callers; see docs/guides/security.md. The access rules themselves are stored in the Raft log.
 type Access struct {
 	Administrators string `key:"access.administrators" group:"Access" derived:"only the rules say who administers" about:"Users who administer through this node whatever the rules say, comma-separated. A group is group:NAME. If it is set, only what is granted is allowed, also before the first rule."`
 	TokensFile     string `key:"access.tokens.file" derived:"none" about:"File with the tokens that the node accepts. holdfast token create writes it. It is read again when it changes. If it is set, callers must present a token or a certificate."`

@@ -2,7 +2,7 @@ package config
 
 import "time"
 
-// Backup holds the keys backup.*; see docs/operations.md. The leader's values apply.
+// Backup holds the keys backup.*; see docs/guides/operations.md. The leader's values apply.
 type Backup struct {
 	Directory  string        `key:"backup.directory" group:"Backups" derived:"no backups on a schedule" syntax:"directory" about:"Directory into which the leader writes backups. Every node must reach it and allow it (storage.allowed-roots). Whoever can read it can read all state."`
 	Interval   time.Duration `key:"backup.interval" default:"1 d" min:"1 s" about:"Time from one backup to the next. They begin at its multiples, counted in UTC: with 1 d at midnight."`

@@ -1,5 +1,5 @@
 // Package config defines every setting of a node and of a job in one place. The fields of Config and their tags determine the keys
-// of the configuration file, the environment variables, the flags of holdfastd, and docs/configuration.md.
+// of the configuration file, the environment variables, the flags of holdfastd, and docs/reference/configuration.md.
 //
 // The tags are:
 //
@@ -23,7 +23,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 )
 
-//go:generate go run ./gendoc ../../docs/configuration.md ../../clients/python/holdfast/keys.json
+//go:generate go run ./gendoc ../../docs/reference/configuration.md ../../clients/python/holdfast/keys.json
 
 // Config is the whole configuration. Node is read by holdfastd, Job by programs.
 type Config struct {
@@ -38,9 +38,9 @@ type Node struct {
 	DataDir           string        `key:"data-dir" default:"holdfast-data" own:"true" about:"Directory for the node's identity, log and snapshots. Each node needs its own."`
 	InitialCluster    string        `key:"initial-cluster" derived:"a cluster of this node alone" about:"First members and their peer addresses, as name=host:port,name=host:port. The same list on each of them. It makes the cluster when a new data directory is first used. Later it only helps nodes that have moved to find each other."`
 	Join              string        `key:"join" default:"false" syntax:"join" about:"Become a member of a running cluster. true: wait for holdfast cluster add, with a new data directory; host:port, for an agent: the peer addresses of some members, comma-separated. Not together with initial-cluster. Ignored once the node is a member."`
-	Agent             bool          `key:"agent" default:"false" about:"Run as an agent: a member that never votes, and hosts the operators beside it. It joins by itself at the addresses of join, and leaves when it is stopped. See docs/deployment.md."`
+	Agent             bool          `key:"agent" default:"false" about:"Run as an agent: a member that never votes, and hosts the operators beside it. It joins by itself at the addresses of join, and leaves when it is stopped. See docs/guides/deployment.md."`
 	AgentTimeout      time.Duration `key:"agent-timeout" default:"10 min" min:"1 ms" about:"Silence after which an agent is removed. It joins again when it is back. An agent of an older build holds up a higher cluster version for as long. If session-timeout is longer, that counts."`
-	MaxClusterVersion uint64        `key:"max-cluster-version" derived:"the highest that the build supports" min:"1" about:"Highest cluster version that the node accepts. Set it to the cluster's present version during an upgrade to keep a downgrade possible, see docs/upgrades.md."`
+	MaxClusterVersion uint64        `key:"max-cluster-version" derived:"the highest that the build supports" min:"1" about:"Highest cluster version that the node accepts. Set it to the cluster's present version during an upgrade to keep a downgrade possible, see docs/guides/upgrades.md."`
 
 	Listen         string `key:"listen" group:"Network" default:"127.0.0.1:7070" own:"true" about:"Address for clients, host:port. Port 0 picks a free one."`
 	ListenSocket   string `key:"listen-socket" derived:"none" own:"true" about:"Path of a Unix socket for local clients, in addition to listen. Clients name it unix:///PATH. It is for the user and the group of the node."`
@@ -80,7 +80,7 @@ type Node struct {
 	Debug Debug
 }
 
-// TLS secures the ports of a node, see docs/security.md.
+// TLS secures the ports of a node, see docs/guides/security.md.
 type TLS struct {
 	Client TLSPort // tls.client.*: the port for clients
 	// ClientOptional admits clients that have a token instead of a certificate.
@@ -105,14 +105,14 @@ type TLSPeer struct {
 // State configures the state backends of a node.
 type State struct {
 	Directory string          `key:"state.directory" group:"Storage" derived:"the subdirectory state of data-dir" own:"true" about:"Directory for the working state of state backends. It is kept in the subdirectory holdfast-state. Only copies of checkpoint files survive a restart there, and they may be lost without harm. Each node needs its own."`
-	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/limits.md."`
+	CacheSize flinkunits.Size `key:"state.cache-size" default:"256 mb" min:"1 mb" max:"1 tb" about:"Memory for the caches of the rocksdb backend. All jobs of the node share it. The default grows to a fifth of memory.budget on a large machine, and is at most a quarter of the Go heap, see docs/reference/limits.md."`
 	// DiskMaxSize limits the disk space for the files of jobs. If DiskMaxSize is 0, the limit is derived from the free disk space.
-	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/limits.md."`
-	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Spare copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/sizing.md."`
+	DiskMaxSize flinkunits.Size `key:"state.disk.max-size" derived:"what is free, less a tenth of the file system" min:"8 mb" max:"1024 tb" about:"Disk space that all jobs together may use in state.directory. When they need more, the one with the largest files is suspended. See docs/reference/limits.md."`
+	Copies      uint32          `key:"state.copies" default:"1" min:"0" max:"1" about:"Spare copies of large rocksdb state on other nodes than its host. 0: this node keeps none. See docs/guides/sizing.md."`
 	HardLinks   bool            `key:"state.hard-links" default:"false" about:"Share the files of rocksdb with a checkpoint directory on the same file system. --local turns it on. See docs/reference/storage.md."`
 	// MemoryBudget limits the memory that jobs may use on the node. If MemoryBudget is 0, the budget is derived from the Go heap
 	// size.
-	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/limits.md."`
+	MemoryBudget flinkunits.Size `key:"memory.budget" derived:"two thirds of the Go heap" min:"4 mb" max:"64 tb" about:"Memory that all jobs together may use on this node. When they need more, the one that holds most is suspended. See docs/reference/limits.md."`
 	KeepEnded    time.Duration   `key:"state.keep-ended" default:"1 h" about:"How long the state of a cancelled or failed job, or of a replaced version, is kept. See docs/reference/jobs.md. 0 s: it is deleted at once."`
 	// TransferThreads is an option of the rocksdb backend. Its key has the same name as in Flink.
 	TransferThreads uint32 `key:"state.backend.rocksdb.checkpoint.transfer.thread.num" default:"4" min:"1" max:"64" nearest:"true" about:"Files of a rocksdb checkpoint that are copied at a time."`

@@ -32,7 +32,7 @@ var reserved = []struct{ Name, About string }{
 	{"HOLDFAST_FRESH", "true: a new job, a new version of a running one, or a new submission of a suspended one begins without the state and the positions that are there. Like `holdfast run --fresh`."},
 	{"HOLDFAST_REPLACES_GENERATION", "Number of the generation that a new version replaces; it is refused if another one has the job. Like `holdfast run --replaces`."},
 	{"HOLDFAST_DROP_STATES", "States that a new version may drop, comma-separated, as `UID/STATE`, `UID/STATE/FIELD` or `UID/*`. Like `holdfast run --allow-drop`."},
-	{"HOLDFAST_READY_FILE", "File that exists while a program is ready, for probes that run a command. See docs/deployment.md."},
+	{"HOLDFAST_READY_FILE", "File that exists while a program is ready, for probes that run a command. See docs/guides/deployment.md."},
 	{"HOLDFAST_READY_ADDRESS", "Address such as `:8080` where a program answers HTTP probes: 200 while it is ready, else 503."},
 	{"HOLDFAST_PROCESS_ID", "Identifies a worker process. `holdfast run` sets it."},
 	{"HOLDFAST_PARALLELISM", "Subtasks of each operator of a program."},

@@ -109,12 +109,12 @@ func TestWords_EverySpelling(t *testing.T) {
 	}
 }
 
-// TestReference_PageIsCurrent compares docs/configuration.md with the tags.
+// TestReference_PageIsCurrent compares docs/reference/configuration.md with the tags.
 func TestReference_PageIsCurrent(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "configuration.md"))
+	page, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "configuration.md"))
 	require.NoError(t, err)
 	if string(page) != Reference() {
-		t.Error("docs/configuration.md is not what internal/config says; run `make docs`")
+		t.Error("docs/reference/configuration.md is not what internal/config says; run `make docs`")
 	}
 	keys, err := os.ReadFile(filepath.Join("..", "..", "clients", "python", "holdfast", "keys.json"))
 	if err != nil || !bytes.Equal(keys, ClientKeys()) {

@@ -19,7 +19,7 @@ type group struct {
 	Keys  []*Key
 }
 
-// Reference returns the text of docs/configuration.md.
+// Reference returns the text of docs/reference/configuration.md.
 func Reference() string {
 	data := struct {
 		Node, Job []group

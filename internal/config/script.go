@@ -5,31 +5,31 @@ package config
 var ScriptKeys = []*Key{
 	{
 		Name: "sql.mode", Type: "text", Default: "auto", Values: []Word{{Name: "auto"}, {Name: "incremental"}, {Name: "recomputed"}},
-		About: "[Mode](reference/sql-views.md#modes) of views that name none.",
+		About: "[Mode](sql-views.md#modes) of views that name none.",
 	},
 	{
 		Name: "sql.independent-views", Type: "bool", Default: "false",
-		About: "Let the views of a script [lag and fail independently](reference/sql-views.md#independent-views).",
+		About: "Let the views of a script [lag and fail independently](sql-views.md#independent-views).",
 	},
 	{
 		Name: "sql.state-ttl", Type: "duration", Derived: "none",
-		About: "[Time to live](reference/sql-pipelines.md#time-to-live) of state.",
+		About: "[Time to live](sql-pipelines.md#time-to-live) of state.",
 	},
 	{
 		Name: "sql.max-pairs", Type: "number", Default: "20000000",
-		About: "Pairs after which [an exploding join](reference/sql.md#joins-that-explode) suspends its job.",
+		About: "Pairs after which [an exploding join](sql.md#joins-that-explode) suspends its job.",
 	},
 	{
 		Name: "sql.dead-letter-path", Type: "text", Derived: "none",
-		About: "Directory for [dead letters](reference/failed-records.md#dead-letters-in-files).",
+		About: "Directory for [dead letters](failed-records.md#dead-letters-in-files).",
 	},
 	{
 		Name: "sql.delegate.timeout", Type: "duration", Default: "30 s", Max: "1 h",
-		About: "Timeout of a [delegated](reference/sql.md#delegation) statement.",
+		About: "Timeout of a [delegated](sql.md#delegation) statement.",
 	},
 	{
 		Name: "sql.recompute.share", Type: "decimal", Default: "0.1", Min: "0.001", Max: "1",
-		About: "Share of one connection's time for all [recomputed views](reference/sql-views.md#when-a-view-is-recomputed) of a database.",
+		About: "Share of one connection's time for all [recomputed views](sql-views.md#when-a-view-is-recomputed) of a database.",
 	},
 	{
 		Name: "sql.recompute.interval", Type: "duration", Default: "5 s", Min: "1 s",
@@ -41,6 +41,6 @@ var ScriptKeys = []*Key{
 	},
 	{
 		Name: "holdfast.subscribers", Type: "text", Derived: "none",
-		About: "`ready` confirms that [the database's subscribers](reference/sql-views.md#subscribers) have the job's tables.",
+		About: "`ready` confirms that [the database's subscribers](sql-views.md#subscribers) have the job's tables.",
 	},
 }

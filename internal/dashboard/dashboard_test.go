@@ -30,7 +30,7 @@ func TestDashboard_IsCurrent(t *testing.T) {
 	want, err := dashboard(metrics)
 	require.NoError(t, err)
 	if !bytes.Equal(file, want) {
-		t.Error("docs/dashboard.json is not made of docs/metrics.md as it is; run `make docs`")
+		t.Error("docs/dashboard.json is not made of docs/reference/metrics.md as it is; run `make docs`")
 	}
 }
 

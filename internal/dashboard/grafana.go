@@ -66,7 +66,7 @@ func dashboard(metrics []metric) ([]byte, error) {
 		row["panels"] = append(row["panels"].([]object), g.panel(m.view()))
 	}
 	text, err := json.Marshal(object{
-		"uid": "holdfast", "title": "Holdfast", "description": "Generated from docs/metrics.md by `make docs`.", "tags": []string{"holdfast"},
+		"uid": "holdfast", "title": "Holdfast", "description": "Generated from docs/reference/metrics.md by `make docs`.", "tags": []string{"holdfast"},
 		"schemaVersion": 39, "graphTooltip": 1, "refresh": "30s", "time": object{"from": "now-1h", "to": "now"}, "panels": panels,
 		"templating": object{"list": []object{
 			{"type": "datasource", "name": "datasource", "label": "Prometheus", "query": "prometheus"},

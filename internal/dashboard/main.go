@@ -1,5 +1,5 @@
-// Command dashboard generates the Grafana dashboard docs/dashboard.json from the tables in docs/metrics.md. The dashboard contains
-// an overview and a panel for each metric. `make docs` runs this command after generating docs/metrics.md from the metrics that a
+// Command dashboard generates the Grafana dashboard docs/dashboard.json from the tables in docs/reference/metrics.md. The dashboard contains
+// an overview and a panel for each metric. `make docs` runs this command after generating docs/reference/metrics.md from the metrics that a
 // node registers.
 package main
 
@@ -12,7 +12,7 @@ import (
 
 //go:generate go run .
 
-const metricsPage, dashboardFile = "../../docs/metrics.md", "../../docs/dashboard.json"
+const metricsPage, dashboardFile = "../../docs/reference/metrics.md", "../../docs/dashboard.json"
 
 func main() {
 	if err := run(); err != nil {
@@ -33,7 +33,7 @@ func run() error {
 	return os.WriteFile(dashboardFile, text, 0o644)
 }
 
-// `metric` is a table row of docs/metrics.md.
+// `metric` is a table row of docs/reference/metrics.md.
 type metric struct {
 	// section is the heading above the metric's table.
 	section          string

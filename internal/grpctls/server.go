@@ -123,7 +123,7 @@ func (c *heldConn) Close() error {
 }
 
 // needsTLS is the message for a client without TLS.
-const needsTLS = "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/security.md"
+const needsTLS = "this port needs TLS: see HOLDFAST_TLS_CA_FILE in docs/guides/security.md"
 
 // NeedsTLS reports whether a call failed because it was made without TLS to a port that requires TLS.
 func NeedsTLS(err error) bool { return err != nil && strings.Contains(err.Error(), needsTLS) }

@@ -171,7 +171,7 @@ func TestDeb_ServeWaitsForItsDatabase(t *testing.T) {
 	s.stop(u, serve)
 }
 
-// The steps are those of docs/deployment.md.
+// The steps are those of docs/guides/deployment.md.
 func TestDeb_ThreeMachines(t *testing.T) {
 	var nodes []*system
 	names := ""

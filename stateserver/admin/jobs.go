@@ -226,7 +226,7 @@ func (j *jobService) completeAnswer(ctx context.Context, out *holdfastv1.SubmitR
 		out.Notes = append(out.Notes, fmt.Sprintf("it keeps its state and its positions: only a new version, a new job, or a new run of a suspended job begins without them. `holdfast cancel %s` ends this one", spec.Name))
 	}
 	if r.TakesDefaults && r.Spec.Defaults == "" && traits.Keeps030(spec) {
-		out.Notes = append(out.Notes, "the job keeps the behaviour of release 0.3.0. To change that, set pipeline.defaults (docs/upgrades.md)")
+		out.Notes = append(out.Notes, "the job keeps the behaviour of release 0.3.0. To change that, set pipeline.defaults (docs/guides/upgrades.md)")
 	}
 }
 

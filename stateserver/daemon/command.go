@@ -92,7 +92,7 @@ jobs and connectors, and coordinates checkpoints when it is the leader. Without
 flags it is a cluster of one for development, in ./holdfast-data.
 
 Every flag can also be set in a file or in the environment; flags take precedence.
-docs/configuration.md explains each of them, and "holdfast config check FILE"
+docs/reference/configuration.md explains each of them, and "holdfast config check FILE"
 reports every error in a file.`,
 		Example: `  holdfastd
   holdfastd --config /etc/holdfast.yaml --name n1

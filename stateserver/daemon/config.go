@@ -140,7 +140,7 @@ type Config struct {
 	Logger *slog.Logger
 }
 
-// DefaultConfig returns the configuration of a single development node that listens on loopback. docs/configuration.md lists the
+// DefaultConfig returns the configuration of a single development node that listens on loopback. docs/reference/configuration.md lists the
 // defaults.
 func DefaultConfig() Config { return FromSettings(config.Default().Node) }
 

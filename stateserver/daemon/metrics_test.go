@@ -24,10 +24,10 @@ import (
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
-var update = flag.Bool("update", false, "write docs/metrics.md")
+var update = flag.Bool("update", false, "write docs/reference/metrics.md")
 
 // The page of the metrics, and the alert rules that it shows.
-const metricsPage, alertRules = "../../docs/metrics.md", "../../docs/alerts.yaml"
+const metricsPage, alertRules = "../../docs/reference/metrics.md", "../../docs/alerts.yaml"
 
 // startNode starts a cluster of one with a port for metrics.
 func startNode(t *testing.T, change func(*Config)) *Daemon {
@@ -119,7 +119,7 @@ func TestHTTP_ReadyWhileItWaits(t *testing.T) {
 	}
 }
 
-// TestMetrics_PageIsTheRegistry compares docs/metrics.md with what a node
+// TestMetrics_PageIsTheRegistry compares docs/reference/metrics.md with what a node
 // registers. `make docs` writes it.
 func TestMetrics_PageIsTheRegistry(t *testing.T) {
 	d := startNode(t, nil)
@@ -131,7 +131,7 @@ func TestMetrics_PageIsTheRegistry(t *testing.T) {
 	got, err := os.ReadFile(metricsPage)
 	require.NoError(t, err)
 	if !bytes.Equal(got, []byte(want)) {
-		t.Error("docs/metrics.md is not what a node registers; run `make docs`")
+		t.Error("docs/reference/metrics.md is not what a node registers; run `make docs`")
 	}
 }
 
@@ -240,7 +240,7 @@ var subsystems = []struct{ name, title, about string }{
 	{"keyed", "State of the memory backend", "Every node reports the same values."},
 	{"stateserver", "Operator streams and output", "Each node reports on its workers' connections (*streams*) and the output that it publishes."},
 	{"exchange", "Records between subtasks", "Each node reports about the subtasks whose workers are connected to it."},
-	{"backup", "Backups", "The leader reports on [scheduled backups](operations.md#back-up)."},
+	{"backup", "Backups", "The leader reports on [scheduled backups](../guides/operations.md#back-up)."},
 }
 
 func metricsPageText(t *testing.T, d *Daemon) string {

@@ -35,7 +35,7 @@ func TestReference_HasEverySetting(t *testing.T) {
 	}
 	for name := range named {
 		if !strings.Contains(page, "\n| `"+name+"` |") {
-			t.Errorf("docs/configuration.md lacks %s; add it to config.ScriptKeys, and run `make docs`", name)
+			t.Errorf("docs/reference/configuration.md lacks %s; add it to config.ScriptKeys, and run `make docs`", name)
 		}
 	}
 	for _, k := range config.ScriptKeys {
@@ -59,7 +59,7 @@ func TestReference_HasTheDefaults(t *testing.T) {
 	}
 	for name, value := range defaultSettings {
 		if want := fmt.Sprintf("`%s` (%s)", name, value); !strings.Contains(config.Reference(), want) {
-			t.Errorf("docs/configuration.md does not name the default %s of SQL jobs", want)
+			t.Errorf("docs/reference/configuration.md does not name the default %s of SQL jobs", want)
 		}
 	}
 }

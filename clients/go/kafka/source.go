@@ -304,7 +304,7 @@ func (s *Source) DiscoverSplits(ctx context.Context, options source.DiscoverOpti
 		return splits, err
 	}
 	if options.Restored && s.starting != nil {
-		c.log.Warn("the starting offsets of the source are not used: the job begins from the positions of a checkpoint or savepoint. To start elsewhere, give the source a new uid (docs/kafka.md)",
+		c.log.Warn("the starting offsets of the source are not used: the job begins from the positions of a checkpoint or savepoint. To start elsewhere, give the source a new uid (docs/guides/kafka.md)",
 			"source", s.name())
 	}
 	if options.NewAtFirstOffset {

@@ -57,7 +57,7 @@ class StreamExecutionEnvironment(Settings):
     HOLDFAST_READY_ADDRESS answer readiness probes.
 
     Settings that the program does not set come from the file that HOLDFAST_CONFIG names and from variables such as
-    HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL (docs/configuration.md)."""
+    HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL (docs/reference/configuration.md)."""
 
     def __init__(self, *addresses: str) -> None:
         super().__init__()

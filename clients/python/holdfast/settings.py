@@ -133,7 +133,7 @@ class Settings:
 
     def set_defaults(self: S, release: str) -> S:
         """Gives the job the behaviour of a release, "0.3.0" or "0.4.0" (pipeline.defaults). Without it, a job keeps the behaviour
-        that it began with, and a new job gets that of 0.4.0. docs/upgrades.md lists the differences."""
+        that it began with, and a new job gets that of 0.4.0. docs/guides/upgrades.md lists the differences."""
         self._defaults = release
         return self
 

@@ -1,4 +1,4 @@
-"""Savepoints that a program reads and writes, against a node that keeps what it is sent. docs/state.md runs them on a cluster."""
+"""Savepoints that a program reads and writes, against a node that keeps what it is sent. docs/guides/state.md runs them on a cluster."""
 
 from concurrent import futures
 from dataclasses import dataclass, make_dataclass

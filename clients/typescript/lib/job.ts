@@ -36,11 +36,11 @@ export interface JobOptions {
    */
   objectReuse?: boolean
   /**
-   * The release whose behaviour the job has (docs/upgrades.md). By default a job keeps the behaviour that it began with, and a new
+   * The release whose behaviour the job has (docs/guides/upgrades.md). By default a job keeps the behaviour that it began with, and a new
    * job gets that of 0.4.0.
    */
   defaults?: "0.3.0" | "0.4.0"
-  /** Any other job setting from docs/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
+  /** Any other job setting from docs/reference/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
   settings?: Record<string, string | number | boolean | undefined>
 }
 

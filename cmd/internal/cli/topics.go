@@ -59,7 +59,7 @@ const environmentHelp = `A flag takes precedence over a variable.
                      as --token and --token-file
   HOLDFAST_CONFIG    configuration file of nodes and programs; as --config
   HOLDFAST_...       keys of that file, for ` + "`config show`" + `, nodes and
-                     programs; see docs/configuration.md
+                     programs; see docs/reference/configuration.md
   HOLDFASTD          the holdfastd program that ` + "`cluster start`" + ` starts
   DATABASE_URL       the database of ` + "`sql serve`" + ` and ` + "`sql health`" + `; as --database
   NO_COLOR           if set to anything: no colours; as --no-color

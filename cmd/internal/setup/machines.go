@@ -124,7 +124,7 @@ func (m Machines) configuration(i int) string {
 		strings.Join(members, ","), file("node.crt"), file("node.key"), file(authority.OfClients+".crt"), file(authority.OfNodes+".crt"), "group:"+Administrators, file(TokensFile), checkpoints)
 }
 
-const configuration = `# Written by holdfast init. docs/configuration.md has all keys.
+const configuration = `# Written by holdfast init. docs/reference/configuration.md has all keys.
 name: %[1]s
 data-dir: /var/lib/holdfast
 listen: %[2]q

@@ -33,10 +33,10 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// versions are the oldest and the newest Kafka that docs/kafka.md names.
+// versions are the oldest and the newest Kafka that docs/guides/kafka.md names.
 var versions = []struct{ name, version string }{{"Oldest", "2.5.1"}, {"Newest", ""}}
 
-// TestBrokers_Matrix: one job with each login, on each version of Kafka, with the rights of docs/kafka.md and no others.
+// TestBrokers_Matrix: one job with each login, on each version of Kafka, with the rights of docs/guides/kafka.md and no others.
 func TestBrokers_Matrix(t *testing.T) {
 	for _, v := range versions {
 		t.Run(v.name, func(t *testing.T) {
@@ -161,7 +161,7 @@ func (r *trial) wrongKeytab() string {
 	return tlstest.WriteFile(r.t, filepath.Join(r.t.TempDir(), "wrong.keytab"), raw)
 }
 
-// grant gives the rights of docs/kafka.md.
+// grant gives the rights of docs/guides/kafka.md.
 func (r *trial) grant() {
 	r.t.Helper()
 	of := kadm.NewACLs

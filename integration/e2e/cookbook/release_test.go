@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// An unchanged program keeps writing the same output, also as a new job (docs/upgrades.md).
+// An unchanged program keeps writing the same output, also as a new job (docs/guides/upgrades.md).
 func TestLastRelease_ItsRecipesWriteTheSame(t *testing.T) {
 	t.Parallel()
 	root := builtDir(t, "HOLDFAST_TEST_RELEASE", "bin/holdfast", "make build-last-release")

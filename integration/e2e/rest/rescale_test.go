@@ -16,13 +16,13 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// pageBlock returns the first block of docs/rest.md in a language.
+// pageBlock returns the first block of docs/reference/rest.md in a language.
 func pageBlock(t *testing.T, language string) string {
 	t.Helper()
-	page, err := os.ReadFile(filepath.Join(harness.ModuleRoot(t), "docs", "rest.md"))
+	page, err := os.ReadFile(filepath.Join(harness.ModuleRoot(t), "docs", "reference", "rest.md"))
 	script := regexp.MustCompile("(?s)```" + language + "[^\n]*\n(.*?)```").FindSubmatch(page)
 	if script == nil {
-		t.Fatalf("docs/rest.md has no block of %s: %v", language, err)
+		t.Fatalf("docs/reference/rest.md has no block of %s: %v", language, err)
 	}
 	return string(script[1])
 }

@@ -22,7 +22,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// flinkTLS returns the configuration of docs/rest.md, with a trust store of the cluster's authority.
+// flinkTLS returns the configuration of docs/reference/rest.md, with a trust store of the cluster's authority.
 func flinkTLS(t *testing.T, c *harness.Cluster) string {
 	t.Helper()
 	block, _ := pem.Decode(c.Security().CA.PEM)

@@ -19,7 +19,7 @@ type defaults struct {
 }
 
 // readDefaults reads the settings for jobs from the file that HOLDFAST_CONFIG names, and from environment variables. See
-// docs/configuration.md.
+// docs/reference/configuration.md.
 func (e *Environment) readDefaults(r *config.Result) {
 	for _, p := range r.Problems {
 		e.Problem(fmt.Errorf("configuration: %w", p))

@@ -14,7 +14,7 @@ command: []
 args: []
 env: []
 envFrom: []
-# Keys of jobs from docs/configuration.md, such as execution.checkpointing.interval.
+# Keys of jobs from docs/reference/configuration.md, such as execution.checkpointing.interval.
 config: {}
 
 # Subtasks of each operator, or auto. A change rescales the job.

@@ -12,7 +12,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Keys of docs/configuration.md for all nodes and agents, such as storage.allowed-roots. A change restarts the pods one
+# Keys of docs/reference/configuration.md for all nodes and agents, such as storage.allowed-roots. A change restarts the pods one
 # after the other. Names, addresses, directories and TLS are set by the chart.
 config: {}
 
@@ -46,7 +46,7 @@ tls:
 rest: false
 console: false
 
-# Who may do what; see docs/security.md. The keys access.oidc.* belong in config.
+# Who may do what; see docs/guides/security.md. The keys access.oidc.* belong in config.
 access:
   # true: only what is granted is allowed, from the first start on. The user admin and those below administer.
   restricted: false

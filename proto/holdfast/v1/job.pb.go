@@ -1391,7 +1391,7 @@ type JobSpec struct {
 	// How long a silent split holds back data time while other splits deliver records. 0 means 5 minutes. Clusters before
 	// version 8 omit this field.
 	MaxIdleLagMs uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
-	// The release whose behaviour the job has: 0.3.0 or 0.4.0 (docs/upgrades.md). If the program names none, the cluster chooses.
+	// The release whose behaviour the job has: 0.3.0 or 0.4.0 (docs/guides/upgrades.md). If the program names none, the cluster chooses.
 	// Clusters before version 13 drop it.
 	Defaults      string `protobuf:"bytes,9,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields

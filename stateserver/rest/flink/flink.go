@@ -159,7 +159,7 @@ func RefuseJAR(w http.ResponseWriter, r *http.Request) bool {
 }
 
 func notServed(r *http.Request) (any, error) {
-	return nil, notFound("Holdfast does not have %s %s of Flink's REST API; docs/rest.md lists what it has, and /api/openapi.json describes its own API", r.Method, shown(r.URL.Path))
+	return nil, notFound("Holdfast does not have %s %s of Flink's REST API; docs/reference/rest.md lists what it has, and /api/openapi.json describes its own API", r.Method, shown(r.URL.Path))
 }
 
 func notFound(format string, args ...any) error {

@@ -238,14 +238,14 @@ func versions(v statusView) []finding {
 	for _, version := range order {
 		parts = append(parts, strings.Join(by[version], ", ")+" "+version)
 	}
-	return []finding{{levelNote, "VERSIONS", "", "nodes run different versions: " + strings.Join(parts, "; "), "finish the upgrade (docs/upgrades.md)"}}
+	return []finding{{levelNote, "VERSIONS", "", "nodes run different versions: " + strings.Join(parts, "; "), "finish the upgrade (docs/guides/upgrades.md)"}}
 }
 
 // ownCertificates announces the expiry of the TLS files with which this command connects.
 func ownCertificates(client *grpctls.Client, now time.Time) (out []finding) {
 	for _, e := range client.Expiries() {
 		if e.Near(now) {
-			out = append(out, finding{levelNote, "CLIENT_CERTIFICATE", "", e.Describe(now), "this command needs it; renew it (docs/operations.md#renew-certificates)"})
+			out = append(out, finding{levelNote, "CLIENT_CERTIFICATE", "", e.Describe(now), "this command needs it; renew it (docs/guides/operations.md#renew-certificates)"})
 		}
 	}
 	return out

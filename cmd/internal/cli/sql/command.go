@@ -93,7 +93,7 @@ func (c *command) jobFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringVar(&c.password, "password", "", "`reference` to the secret of the nodes that has the database's password")
 	flags.IntVarP(&c.parallelism, "parallelism", "p", 0, "`number` of subtasks for each operator that can have several (default 1)")
-	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides a script's SET; may be repeated. docs/configuration.md lists the keys")
+	flags.StringArrayVar(&c.settings, "set", nil, "a job setting as `KEY=VALUE`, which overrides a script's SET; may be repeated. docs/reference/configuration.md lists the keys")
 	flags.BoolVar(&c.rebuild, "rebuild", false, "drop the job's state, read the sources again, and then replace the results")
 	flags.BoolVar(&c.local, "local", false, "run the job on a private node, without a cluster")
 }

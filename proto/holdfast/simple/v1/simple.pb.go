@@ -1498,7 +1498,7 @@ type Plan struct {
 	JobName string `protobuf:"bytes,1,opt,name=job_name,json=jobName,proto3" json:"job_name,omitempty"`
 	// The steps. Each must be listed after the steps whose output it reads.
 	Steps []*Step `protobuf:"bytes,2,rep,name=steps,proto3" json:"steps,omitempty"`
-	// The program's settings, under the job keys of docs/configuration.md: "execution.checkpointing.interval": "1000 ms".
+	// The program's settings, under the job keys of docs/reference/configuration.md: "execution.checkpointing.interval": "1000 ms".
 	Settings map[string]string `protobuf:"bytes,3,rep,name=settings,proto3" json:"settings,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// The variables of the process that begin with HOLDFAST_, without HOLDFAST_TOKEN and HOLDFAST_SECRET_*.
 	Environment map[string]string `protobuf:"bytes,4,rep,name=environment,proto3" json:"environment,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
@@ -2433,7 +2433,7 @@ type KafkaSource struct {
 	Topics []string               `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
 	// Instead of topics: a regular expression (RE2) for whole names.
 	TopicPattern string `protobuf:"bytes,2,opt,name=topic_pattern,json=topicPattern,proto3" json:"topic_pattern,omitempty"`
-	// The properties of docs/kafka.md, with secrets as in S19.
+	// The properties of docs/guides/kafka.md, with secrets as in S19.
 	Properties map[string]string `protobuf:"bytes,3,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// Where reading starts. If not set, it starts at the group's offsets, or else as auto.offset.reset says.
 	Start *Offsets `protobuf:"bytes,4,opt,name=start,proto3" json:"start,omitempty"`
@@ -3714,7 +3714,7 @@ type KafkaSink struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The first topic gets the records that name no topic. With exactly-once, records may name only these topics.
 	Topics []string `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
-	// The properties of docs/kafka.md, with secrets as in S19.
+	// The properties of docs/guides/kafka.md, with secrets as in S19.
 	Properties map[string]string `protobuf:"bytes,2,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
 	// none, at-least-once or exactly-once. Empty: none.
 	Guarantee     string `protobuf:"bytes,3,opt,name=guarantee,proto3" json:"guarantee,omitempty"`
@@ -4537,7 +4537,7 @@ type Open struct {
 	SourceValues bool `protobuf:"varint,10,opt,name=source_values,json=sourceValues,proto3" json:"source_values,omitempty"`
 	// The program may use Changes.prefix_lengths (S34).
 	Prefixes bool `protobuf:"varint,11,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
-	// The release whose behaviour the job has, such as "0.3.0" (docs/upgrades.md). Nodes up to release 0.4.0 send none.
+	// The release whose behaviour the job has, such as "0.3.0" (docs/guides/upgrades.md). Nodes up to release 0.4.0 send none.
 	Defaults      string `protobuf:"bytes,12,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

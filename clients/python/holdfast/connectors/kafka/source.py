@@ -1,4 +1,4 @@
-"""The Kafka source, on librdkafka (docs/kafka.md). Positions belong to checkpoints, so partitions are assigned with
+"""The Kafka source, on librdkafka (docs/guides/kafka.md). Positions belong to checkpoints, so partitions are assigned with
 explicit offsets; the group's offsets are committed with each checkpoint for display, and for the next job of the group."""
 
 from __future__ import annotations
@@ -173,7 +173,7 @@ class KafkaSource:
         if ask.resolve_offsets and self.starting_offsets and ask.known and not ask.request_id:
             client.log.warning(
                 "the starting offsets of the source %s are not used: the job begins from the positions of a checkpoint or "
-                "savepoint. To start elsewhere, give the source a new uid (docs/kafka.md)", ask.operator_uid,
+                "savepoint. To start elsewhere, give the source a new uid (docs/guides/kafka.md)", ask.operator_uid,
             )
         if ask.resolve_offsets:
             known = {(split.topic, split.partition) for split in ask.known}

@@ -1,4 +1,4 @@
-"""Job settings from a file and from the environment. A setting applies unless the program overrides it (docs/configuration.md).
+"""Job settings from a file and from the environment. A setting applies unless the program overrides it (docs/reference/configuration.md).
 """
 
 from __future__ import annotations

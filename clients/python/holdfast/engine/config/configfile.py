@@ -1,4 +1,4 @@
-"""Reads a YAML configuration file, whose keys may be dotted, nested or both (docs/configuration.md)."""
+"""Reads a YAML configuration file, whose keys may be dotted, nested or both (docs/reference/configuration.md)."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The token with which a program authenticates to the nodes (docs/security.md)."""
+"""The token with which a program authenticates to the nodes (docs/guides/security.md)."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@ package io.holdfast;
 
 import io.holdfast.simple.v1.Plan;
 
-/** Sets the {@code execution.checkpointing.*} keys, which docs/configuration.md describes. Times are in ms. */
+/** Sets the {@code execution.checkpointing.*} keys, which docs/reference/configuration.md describes. Times are in ms. */
 public final class CheckpointConfig {
     private final Plan.Builder plan;
 

@@ -84,7 +84,7 @@ public final class StreamExecutionEnvironment {
 
     /**
      * Gives the job the behaviour of a release, "0.3.0" or "0.4.0" ({@code pipeline.defaults}). Without it, a job keeps the behaviour
-     * that it began with, and a new job gets that of 0.4.0. docs/upgrades.md lists the differences.
+     * that it began with, and a new job gets that of 0.4.0. docs/guides/upgrades.md lists the differences.
      */
     public StreamExecutionEnvironment setDefaults(String release) {
         return set("pipeline.defaults", release);

@@ -35,7 +35,7 @@ class PagesTest {
     @Test
     void examplesCompile(@TempDir Path dir) throws Exception {
         StringBuilder source = new StringBuilder(PRELUDE);
-        for (String page : List.of("state.md", "guides/time.md", "guides/failed-records.md", "guides/files.md", "guides/formats.md",
+        for (String page : List.of("guides/state.md", "guides/time.md", "guides/failed-records.md", "guides/files.md", "guides/formats.md",
                 "guides/postgres.md", "guides/postgres-source.md", "guides/own-connectors.md", "reference/connectors.md",
                 "guides/observing.md", "guides/testing-jobs.md", "guides/sql-in-programs.md")) {
             List<String> examples = EXAMPLE.matcher(Files.readString(Path.of("../../docs", page))).results().map(m -> m.group(1)).toList();

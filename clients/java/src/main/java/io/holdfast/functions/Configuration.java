@@ -3,7 +3,7 @@ package io.holdfast.functions;
 import java.util.HashMap;
 import java.util.Map;
 
-/** A job's settings, stored under the keys that docs/configuration.md lists. */
+/** A job's settings, stored under the keys that docs/reference/configuration.md lists. */
 public class Configuration {
     private final Map<String, String> settings = new HashMap<>();
 
