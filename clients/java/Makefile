@@ -15,7 +15,7 @@ JARS = $$(cat $(OUT)/classpath)
 
 GENERATED := $(shell find src/generated -name '*.java')
 SOURCES := $(shell find src/main -name '*.java')
-RECIPES := $(wildcard ../../examples/*/*.java)
+RECIPES := $(wildcard examples/*.java ../../examples/*/*.java)
 TESTS := $(shell find src/test/java examples -name '*.java')
 
 # Flags for JUnit's console, as in: make test TEST_ARGS='-m io.holdfast.JobsTest$$Local#sum'
@@ -32,7 +32,6 @@ test: build
 	java $(QUICK) -cp $(OUT)/classes:$(OUT)/test-classes:$(JARS) org.junit.platform.console.ConsoleLauncher execute \
 	  --disable-banner --disable-ansi-colors --fail-if-no-tests $(TEST_ARGS)
 
-# CheckpointExample is left as its authors wrote it.
 lint: build $(OUT)/lint-classpath
 	java $(QUICK) -cp $$(cat $(OUT)/lint-classpath) com.puppycrawl.tools.checkstyle.Main -c checkstyle.xml src/main/java src/test/java \
 	  $(RECIPES) $$(find ../../integration/nexmark/java -name '*.java')

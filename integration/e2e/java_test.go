@@ -61,7 +61,7 @@ func TestJava_Features(t *testing.T) {
 	t.Log(passed)
 }
 
-// TestJava_WalkThrough takes Flink's CheckpointExample through the steps of its page: produce a b c, kill the process, produce while it
+// TestJava_WalkThrough takes CheckpointExample through the steps of its comment: produce a b c, kill the process, produce while it
 // is down, start another one.
 func TestJava_WalkThrough(t *testing.T) {
 	runTool(t, nil, "make", "-C", "clients/java", "build")
@@ -93,24 +93,22 @@ func TestJava_WalkThrough(t *testing.T) {
 	})
 }
 
-// javaExample is clients/java/examples/CheckpointExample.java with the variables that its page says to play with.
+// javaExample is clients/java/examples/CheckpointExample.java, compiled.
 type javaExample struct {
 	t                     *testing.T
 	b                     *broker
 	l                     *local
 	job, topic, classPath string
+	checkpoints           bool
 }
 
 func newJavaExample(t *testing.T, checkpoints bool) *javaExample {
 	t.Helper()
-	e := &javaExample{t: t, b: sharedBroker(t), l: startLocal(t), job: "CheckpointExample"}
+	e := &javaExample{t: t, b: sharedBroker(t), l: startLocal(t), job: "CheckpointExample", checkpoints: checkpoints}
 	e.topic = e.b.topic(1)
 	root, dir := harness.ModuleRoot(t), t.TempDir()
-	source := strings.NewReplacer("localhost:9092", e.b.address, "input-topic", e.topic, "flink-stackoverflow-checkpointer", e.topic,
-		"checkpointEnable = false", fmt.Sprintf("checkpointEnable = %t", checkpoints),
-	).Replace(readText(t, root, "clients/java/examples/CheckpointExample.java"))
 	e.classPath = strings.Join([]string{dir, filepath.Join(root, "build/java/classes"), readText(t, root, "build/java/classpath")}, ":")
-	runTool(t, nil, "javac", "-J-XX:TieredStopAtLevel=1", "-cp", e.classPath, writeText(t, filepath.Join(dir, e.job+".java"), source))
+	runTool(t, nil, "javac", "-J-XX:TieredStopAtLevel=1", "-cp", e.classPath, "-d", dir, filepath.Join(root, "clients/java/examples/CheckpointExample.java"))
 	return e
 }
 
@@ -118,7 +116,11 @@ func (e *javaExample) start() *harness.Operator {
 	e.t.Helper()
 	java, err := exec.LookPath("java")
 	require.NoError(e.t, err)
-	return harness.StartProgram(e.t, java, []string{"-XX:TieredStopAtLevel=1", "-cp", e.classPath, e.job}, strings.Split(e.l.address, ","), e.l.env()...)
+	args := []string{"-XX:TieredStopAtLevel=1", "-cp", e.classPath, "-Dbrokers=" + e.b.address, "-Dtopic=" + e.topic, "-Dgroup=" + e.topic, e.job}
+	if e.checkpoints {
+		args = append(args, "--checkpoints")
+	}
+	return harness.StartProgram(e.t, java, args, strings.Split(e.l.address, ","), e.l.env()...)
 }
 
 var javaLine = regexp.MustCompile(`(?m)^\d{4}-\d\d-\d\dT[\d:.]+: (\(.*,\d+\))\n`)

@@ -1,91 +1,61 @@
-// From the topic "Checkpointing" of Stack Overflow Documentation for apache-flink, by its contributors, under CC BY-SA 3.0
-// (https://creativecommons.org/licenses/by-sa/3.0/). This file is under that license too.
-// It is a program for Flink 1.2, changed in its imports and in the one line that docs/guides/migration.md names.
-
-import static java.time.format.DateTimeFormatter.ISO_LOCAL_DATE_TIME;
-
-import io.holdfast.*;
+import io.holdfast.CheckpointingMode;
+import io.holdfast.StreamExecutionEnvironment;
 import io.holdfast.functions.*;
 import io.holdfast.kafka.*;
-import io.holdfast.state.*;
+import io.holdfast.state.ValueState;
+import io.holdfast.state.ValueStateDescriptor;
 import io.holdfast.types.*;
 import java.time.LocalDateTime;
+import java.time.format.DateTimeFormatter;
+import java.util.Map;
 import java.util.Properties;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
-public class CheckpointExample {
+/**
+ * Numbers the records of a topic. Kill the program, write more records and start it again: the numbers continue. With the argument
+ * {@code --checkpoints} it also reads the records that arrived in between.
+ *
+ * <p>The system properties {@code brokers}, {@code topic} and {@code group} say where to read.
+ */
+public final class CheckpointExample {
+    private static final String NAME = "CheckpointExample";
 
-    private static Logger LOG = LoggerFactory.getLogger(CheckpointExample.class);
-    private static final String KAFKA_BROKER = "localhost:9092";
-    private static final String KAFKA_INPUT_TOPIC = "input-topic";
-    private static final String KAFKA_GROUP_ID = "flink-stackoverflow-checkpointer";
-    private static final String CLASS_NAME = CheckpointExample.class.getSimpleName();
-
+    private CheckpointExample() {}
 
     public static void main(String[] args) throws Exception {
-
-        // play with them
-        boolean checkpointEnable = false;
-        long checkpointInterval = 1000;
-        CheckpointingMode checkpointMode = CheckpointingMode.EXACTLY_ONCE;
-
-        // ----------------------------------------------------
-
-        LOG.info(CLASS_NAME + ": starting...");
-        final StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
-
-        // kafka source
-        // https://ci.apache.org/projects/flink/flink-docs-release-1.2/dev/connectors/kafka.html#kafka-consumer
-        Properties prop = new Properties();
-        prop.put("bootstrap.servers", KAFKA_BROKER);
-        prop.put("group.id", KAFKA_GROUP_ID);
-        prop.put("auto.offset.reset", "latest");
-        prop.put("enable.auto.commit", "false");
-
-        KafkaSource<String> source = new KafkaSource<>(
-                KAFKA_INPUT_TOPIC, new SimpleStringSchema(), prop);
-
-        // checkpoints
-        // internals: https://ci.apache.org/projects/flink/flink-docs-master/internals/stream_checkpointing.html#checkpointing
-        // config: https://ci.apache.org/projects/flink/flink-docs-release-1.3/dev/stream/checkpointing.html
-        if (checkpointEnable) env.enableCheckpointing(checkpointInterval, checkpointMode);
-
-        env
-                .addSource(source)
-                .keyBy((any) -> 1)
-                .flatMap(new StatefulMapper())
-                .print();
-
-        env.execute(CLASS_NAME);
+        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
+        if (args.length > 0 && args[0].equals("--checkpoints")) {
+            env.enableCheckpointing(1000, CheckpointingMode.EXACTLY_ONCE);
+        }
+        // All records get the same key, so they share one number.
+        env.addSource(newRecords()).keyBy(text -> 1).flatMap(new Numbering()).print();
+        env.execute(NAME);
     }
 
-        /* *****************************************************************
-         * Stateful mapper
-         * (cf. https://ci.apache.org/projects/flink/flink-docs-release-1.3/dev/stream/state.html)
-         * ****************************************************************/
+    /** Starts at the end of the topic, and commits no offsets by itself. Only a checkpoint can therefore remember a position. */
+    private static KafkaSource<String> newRecords() {
+        Properties consumer = new Properties();
+        consumer.putAll(Map.of(
+                "bootstrap.servers", System.getProperty("brokers", "localhost:9092"),
+                "group.id", System.getProperty("group", "holdfast-checkpointer"),
+                "auto.offset.reset", "latest",
+                "enable.auto.commit", "false"));
+        return new KafkaSource<>(System.getProperty("topic", "input-topic"), new SimpleStringSchema(), consumer);
+    }
 
-    public static class StatefulMapper extends RichFlatMapFunction<String, String> {
-        private transient ValueState<Integer> state;
+    /** Emits each record with the time and its number. */
+    private static final class Numbering extends RichFlatMapFunction<String, String> {
+        private transient ValueState<Integer> last;
 
         @Override
-        public void flatMap(String record, Collector<String> collector) throws Exception {
-            // access the state value
-            Integer currentState = state.value();
-
-            // update the counts
-            currentState += 1;
-            collector.collect(String.format("%s: (%s,%d)",
-                    LocalDateTime.now().format(ISO_LOCAL_DATE_TIME), record, currentState));
-            // update the state
-            state.update(currentState);
+        public void open(Configuration unused) {
+            last = getRuntimeContext().getState(new ValueStateDescriptor<>(NAME, TypeInformation.of(Integer.class), 0));
         }
 
         @Override
-        public void open(Configuration parameters) throws Exception {
-            ValueStateDescriptor<Integer> descriptor =
-                    new ValueStateDescriptor<>("CheckpointExample", TypeInformation.of(Integer.class), 0);
-            state = getRuntimeContext().getState(descriptor);
+        public void flatMap(String text, Collector<String> out) throws Exception {
+            int number = last.value() + 1;
+            last.update(number);
+            out.collect(DateTimeFormatter.ISO_LOCAL_DATE_TIME.format(LocalDateTime.now()) + ": (" + text + "," + number + ")");
         }
     }
 }

@@ -45,7 +45,6 @@ func run(ctx context.Context, args []string) error {
 	slog.Info(className + ": starting...")
 	env := holdfast.GetExecutionEnvironment()
 
-	// kafka source
 	properties := kafka.Properties{
 		"bootstrap.servers":  f.bootstrapServers,
 		"auto.offset.reset":  f.autoOffsetReset,
@@ -57,7 +56,6 @@ func run(ctx context.Context, args []string) error {
 	maps.Copy(properties, f.consumerConfig)
 	source := kafka.NewSource(f.topic, properties)
 
-	// checkpoints
 	if f.checkpointEnable {
 		env.EnableCheckpointing(f.checkpointInterval, f.checkpointMode)
 	}
@@ -96,15 +94,12 @@ func (m *StatefulMapper) Open(ctx holdfast.RuntimeContext) (err error) {
 
 // FlatMap emits a record with its number.
 func (m *StatefulMapper) FlatMap(record string, out holdfast.Collector[string]) error {
-	// access the state value
 	currentState, err := m.state.Value()
 	if err != nil {
 		return err
 	}
-	// update the counts
 	currentState++
 	out.Collect(fmt.Sprintf("%s: (%s,%d)", time.Now().Format("2006-01-02T15:04:05.000"), record, currentState))
-	// update the state
 	return m.state.Update(currentState)
 }
 

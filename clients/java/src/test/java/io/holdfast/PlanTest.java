@@ -14,8 +14,6 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Properties;
-import java.util.stream.Collectors;
-import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
@@ -110,20 +108,5 @@ class PlanTest {
     @Test
     void theVersionIsThatOfThePackage() throws IOException {
         assertTrue(Files.readString(Path.of("pom.xml")).contains("holdfast</artifactId>\n  <version>" + Program.VERSION + "<"));
-    }
-
-    /** The lines that docs/guides/migration.md shows as a diff are all that changed, but for imports. */
-    @Test
-    void theExampleIsFlinksWithTheLinesThatThePageNames() throws IOException {
-        List<String> flink = listing(Path.of("src/test/resources/CheckpointExample.flink.txt"));
-        List<String> ours = listing(Path.of("examples/CheckpointExample.java"));
-        assertEquals(flink.size(), ours.size());
-        String changes = IntStream.range(0, flink.size()).filter(i -> !flink.get(i).equals(ours.get(i)))
-                .mapToObj(i -> "-" + flink.get(i).strip() + "\n+" + ours.get(i).strip() + "\n").collect(Collectors.joining());
-        assertTrue(Files.readString(Path.of("../../docs/guides/migration.md")).contains("```diff\n" + changes + "```"), changes);
-    }
-
-    private static List<String> listing(Path file) throws IOException {
-        return Files.readAllLines(file).stream().dropWhile(line -> line.matches("|//.*|import .*")).toList();
     }
 }
