@@ -2,7 +2,7 @@
 # `holdfast config check /etc/holdfast/holdfast.yaml` reports errors.
 #
 # As it is, this is a cluster of one node for this machine alone. For more nodes, set the keys below
-# before the first start: see /usr/share/doc/holdfast/deployment.md.
+# before the first start: see /usr/share/doc/holdfast/guides/deployment.md.
 data-dir: /var/lib/holdfast
 
 #listen: 0.0.0.0:7070

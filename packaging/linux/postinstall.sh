@@ -12,6 +12,6 @@ done
 if [ -d /run/systemd/system ]; then
   systemctl daemon-reload || true
   if systemctl is-active --quiet holdfastd.service; then
-    echo "holdfastd still runs the old build. Restart one node after the other: /usr/share/doc/holdfast/upgrades.md"
+    echo "holdfastd still runs the old build. Restart one node after the other: /usr/share/doc/holdfast/guides/upgrades.md"
   fi
 fi
