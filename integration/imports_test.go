@@ -119,7 +119,7 @@ var serverDirs = []string{"proto", "internal", "keyedstate", "coordinator", "raf
 
 // benchmarksOnly are what the command line must not link: the measurements, and what they alone need.
 var benchmarksOnly = []string{
-	modulePath + "/cmd/holdfast-bench", "github.com/cockroachdb/pebble", "github.com/gomodule/redigo", "github.com/getsentry/sentry-go",
+	modulePath + "/cmd/holdfast-bench", "github.com/cockroachdb/pebble", "github.com/getsentry/sentry-go",
 }
 
 // confined are modules that only the named directories may import, tests included; without any, none may.

@@ -43,7 +43,7 @@ HOLDFAST_BENCH_ETCD. In the end every key is read and compared.`,
 				return err
 			}
 		}
-		return p.benched(true, func(cfg bench.Config) error {
+		return p.benched(func(cfg bench.Config) error {
 			r, err := bench.Commits(ctx, cfg, f)
 			if err != nil {
 				return err

@@ -15,19 +15,18 @@ import (
 	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
-// countFlags are those of both forms of bench count.
+// countFlags are those of bench count.
 type countFlags struct {
-	keys      []string
-	generated bench.CountConfig
-	topic     bench.TopicConfig
-	copyMB    int
+	keys   []string
+	topic  bench.TopicConfig
+	copyMB int
 }
 
 func (p *program) benchCountCommand() *cobra.Command {
 	f := &countFlags{}
 	cmd := &cobra.Command{
 		Use: "count", Short: "Count records by key, with checkpoints", Args: cobra.NoArgs,
-		Long: `With --bootstrap-servers, the command writes a topic of small records and has several variants
+		Long: `The command writes a topic of small records and has several variants
 (peers) count them by key in turn: a job with checkpoints, on each backend; a job with a batch
 function; a plain loop over a Go map, without nodes or checkpoints; and the job without
 checkpoints. The peers chained and exchange emit each record with its count, at parallelism 1
@@ -37,13 +36,8 @@ system of your own, and --client the same job in another language. With several 
 --interval, the job runs with each and is compared with its run at the longest. Each turn is a
 separate process. The first half of the records is a warm-up. For the second half, the CPU
 time of the operator and the nodes is measured, without the broker's. Then every count is
-compared with what was written. Profiles cover the same period, for the first peer.
-
-Without --bootstrap-servers the records are generated in the operator, and the state is on
-the memory backend; --warm-up and --duration are for this form, and the flags from
---records on for the other.`,
-		Example: `  holdfast bench count --keys 100000 --duration 15s
-  holdfast bench count --bootstrap-servers localhost:9092 --keys 100000,zipf:100000
+compared with what was written. Profiles cover the same period, for the first peer.`,
+		Example: `  holdfast bench count --bootstrap-servers localhost:9092 --keys 100000,zipf:100000
   holdfast bench count --bootstrap-servers localhost:9092 --peers job --interval 100ms,1s,1h
   holdfast bench count --bootstrap-servers localhost:9092 --peers chained,exchange --other flink=./flink.sh
   holdfast bench count --bootstrap-servers localhost:9092 --peers job,minutes,hours
@@ -51,10 +45,8 @@ the memory backend; --warm-up and --duration are for this form, and the flags fr
 	}
 	flags := cmd.Flags()
 	flags.SortFlags = false
-	flags.StringSliceVar(&f.keys, "keys", []string{"100000"}, "number of keys, and with Kafka several, or zipf:NUMBER; each has a topic")
-	flags.DurationSliceVar(&f.topic.Intervals, "interval", []time.Duration{time.Second}, "time between checkpoints, and with Kafka several; 1h is as good as none")
-	flags.DurationVar(&f.generated.WarmUp, "warm-up", 5*time.Second, "time before the measurement")
-	flags.DurationVar(&f.generated.Duration, "duration", 15*time.Second, "length of the measurement, at most 10 min")
+	flags.StringSliceVar(&f.keys, "keys", []string{"100000"}, "numbers of keys, or zipf:NUMBER; each has a topic")
+	flags.DurationSliceVar(&f.topic.Intervals, "interval", []time.Duration{time.Second}, "times between checkpoints; 1h is as good as none")
 	t := &f.topic
 	flags.StringSliceVar(&t.Servers, "bootstrap-servers", nil, "Kafka brokers, without TLS")
 	flags.IntVar(&t.Records, "records", 10_000_000, "records in each topic; the first half is the warm-up")
@@ -77,42 +69,12 @@ the memory backend; --warm-up and --duration are for this form, and the flags fr
 		if len(t.Clients) > 0 && !flags.Changed("peers") {
 			t.Peers = nil
 		}
-		if len(t.Servers) > 0 {
-			return p.countTopics(ctx, f)
+		if len(t.Servers) == 0 {
+			return exit.Errorf(exit.Usage, "--bootstrap-servers must name a Kafka broker")
 		}
-		return p.countGenerated(ctx, f)
+		return p.countTopics(ctx, f)
 	})
 	return cmd
-}
-
-// countGenerated counts records that the operator makes.
-func (p *program) countGenerated(ctx context.Context, f *countFlags) error {
-	g := f.generated
-	keys, err := f.spreads()
-	if err != nil {
-		return err
-	}
-	if len(keys) != 1 || keys[0].Zipf || len(f.topic.Intervals) != 1 {
-		return exit.Errorf(exit.Usage, "without --bootstrap-servers, --keys and --interval take only one value each")
-	}
-	g.Keys, g.Interval = int64(keys[0].Keys), f.topic.Intervals[0]
-	if err := firstError(within("keys", g.Keys, 1, 1_000_000), within("interval", g.Interval, 10*time.Millisecond, time.Minute),
-		within("warm-up", g.WarmUp, time.Second, longestBench), within("duration", g.Duration, time.Second, longestBench)); err != nil {
-		return err
-	}
-	if g.Operator, err = self("counter"); err != nil {
-		return err
-	}
-	return p.benched(false, func(cfg bench.Config) error {
-		r, err := bench.Count(ctx, cfg, g)
-		if err != nil {
-			return err
-		}
-		t := render.Table{Header: []string{"RECORDS/S", "RECORDS/CORE-S", "LOG ENTRIES/S", "CHECKPOINTS/S", "COUNTED AND COMPARED"}}
-		t.Add(fmt.Sprintf("%.0f", r.RecordsPerSecond), fmt.Sprintf("%.0f", r.RecordsPerCoreSecond), fmt.Sprintf("%.1f", r.EntriesPerSecond),
-			fmt.Sprintf("%.2f", r.CheckpointsPerSecond), r.Counted)
-		return p.printBench(r.Machine, r, t)
-	})
 }
 
 func (f *countFlags) spreads() (out []bench.KeySpread, err error) {
@@ -140,10 +102,10 @@ func (p *program) countTopics(ctx context.Context, f *countFlags) (err error) {
 		return err
 	}
 	t.WorkingCopy = f.copyMB << 20
-	if t.Operator, err = operatorCommand(); err != nil {
+	if t.Operator, err = self(operatorName); err != nil {
 		return err
 	}
-	return p.benched(true, func(cfg bench.Config) error {
+	return p.benched(func(cfg bench.Config) error {
 		r, err := bench.CountTopics(ctx, cfg, t)
 		if err != nil {
 			return err
@@ -221,17 +183,4 @@ func (p *program) printTopics(r *bench.TopicReport) error {
 		ratios = append(ratios, fmt.Sprintf("keys %s: %s by %s, records a core-second: %s", x.Keys, x.Peer, x.To, spread(x.Ratio)))
 	}
 	return p.printBench(r.Machine, r, t, append(after, ratios...)...)
-}
-
-// benchCounterCommand returns the operator process of `bench count`.
-func (p *program) benchCounterCommand() *cobra.Command {
-	var f bench.CounterConfig
-	cmd := &cobra.Command{Use: "counter", Hidden: true, Short: "The operator of bench count", Args: cobra.NoArgs}
-	cmd.Flags().StringVar(&f.Job, "job", "", "name of the job")
-	cmd.Flags().Int64Var(&f.Keys, "keys", 100_000, "number of keys")
-	cmd.Flags().DurationVar(&f.Interval, "interval", time.Second, "time between checkpoints")
-	cmd.Flags().DurationVar(&f.WarmUp, "warm-up", 5*time.Second, "time before the measurement")
-	cmd.Flags().DurationVar(&f.Duration, "duration", 15*time.Second, "of the measurement")
-	cmd.RunE = p.Do(func(ctx context.Context, _ []string) error { return bench.Counter(ctx, f, p.Stdout) })
-	return cmd
 }

@@ -42,13 +42,13 @@ is a process that does nothing else, and all must have read the same. Topics are
 		if err != nil {
 			return err
 		}
-		if f.Operator, err = operatorCommand(); err != nil {
+		if f.Operator, err = self(operatorName); err != nil {
 			return err
 		}
 		if len(f.Operator) > 1 && !hasLibrdkafka() {
 			return exit.Errorf(exit.Failure, "one of the readers is librdkafka, which this build does not have; `scripts/bench-kafka.sh intake` builds one that does")
 		}
-		return p.benched(true, func(cfg bench.Config) error {
+		return p.benched(func(cfg bench.Config) error {
 			r, err := bench.Intake(ctx, cfg, f)
 			if err != nil {
 				return err

@@ -42,7 +42,7 @@ end the counts of every job are compared with its positions.`,
 		if f.Operator, err = self(jobsOperatorName); err != nil {
 			return err
 		}
-		return p.benched(true, func(cfg bench.Config) error {
+		return p.benched(func(cfg bench.Config) error {
 			r, err := bench.Jobs(ctx, cfg, f)
 			if err != nil {
 				return err

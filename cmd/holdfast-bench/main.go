@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/operator"
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
-	"github.com/holdfast-io/holdfast/cmd/internal/procs"
 )
 
 func main() {
@@ -28,20 +27,16 @@ type program struct{ *core.App }
 func (p *program) root() *cobra.Command {
 	root := &cobra.Command{
 		Use: "holdfast-bench", Short: "Run benchmarks against a cluster on this machine",
-		Long: `Each measurement starts nodes of its own in a temporary directory (three, or one
-where it measures state on a host; cuts needs none), waits for the disk as nodes do,
-and leaves nothing behind. With --address it measures a
-running cluster instead, where that makes sense. Before it prints any figure, it checks the
+		Long: `Each measurement starts nodes of its own in a temporary directory, waits for the disk as
+nodes do, and leaves nothing behind. Before it prints any figure, it checks the
 nodes' counts against the input. The output names the size of the machine, because the figures
 hold only for that machine.`,
-		Example:           "  holdfast bench flush\n  holdfast bench failover --kills 10 -o json",
+		Example:           "  holdfast bench jobs\n  holdfast bench failover --kills 10 -o json",
 		Annotations:       map[string]string{cobra.CommandDisplayNameAnnotation: "holdfast bench"},
 		CompletionOptions: cobra.CompletionOptions{DisableDefaultCmd: true},
 	}
-	root.AddCommand(p.benchStateCommand(), p.benchPathCommand(), p.benchCutsCommand(), p.benchSavepointCommand(), p.benchMapCommand(),
-		p.benchFlushCommand(), p.benchFailoverCommand(), p.benchCountCommand(), p.benchMemoryCommand(), p.benchCheckpointsCommand(),
-		p.benchCommitsCommand(), p.benchPublishCommand(), p.benchRecoveryCommand(), p.benchIntakeCommand(), p.benchJobsCommand(), p.benchSlowCommand(), p.benchTimersCommand(),
-		p.benchMapCounterCommand(), p.benchCounterCommand(), p.benchJobsOperatorCommand(), p.operatorCommand())
+	root.AddCommand(p.benchFailoverCommand(), p.benchCountCommand(), p.benchCommitsCommand(), p.benchPublishCommand(), p.benchRecoveryCommand(),
+		p.benchIntakeCommand(), p.benchJobsCommand(), p.benchJobsOperatorCommand(), p.operatorCommand())
 	return root
 }
 
@@ -53,16 +48,6 @@ func (p *program) operatorCommand() *cobra.Command {
 		Use: operatorName, Hidden: true, Short: "The operator of measurements with Kafka", DisableFlagParsing: true,
 		RunE: p.Do(func(ctx context.Context, args []string) error { return operator.Run(ctx, args) }),
 	}
-}
-
-// operatorCommand returns the command line of such a process: this program's own, or another
-// program that HOLDFAST_BENCH_OPERATOR names.
-func operatorCommand() ([]string, error) {
-	if os.Getenv("HOLDFAST_BENCH_OPERATOR") == "" {
-		return self(operatorName)
-	}
-	other, err := procs.Find("", "HOLDFAST_BENCH_OPERATOR")
-	return []string{other}, err
 }
 
 // self returns the command line of a command of this program.

@@ -44,10 +44,10 @@ removed again.`,
 		if err != nil {
 			return err
 		}
-		if f.Operator, err = operatorCommand(); err != nil {
+		if f.Operator, err = self(operatorName); err != nil {
 			return err
 		}
-		return p.benched(true, func(cfg bench.Config) error {
+		return p.benched(func(cfg bench.Config) error {
 			r, err := bench.Publish(ctx, cfg, f)
 			if err != nil {
 				return err

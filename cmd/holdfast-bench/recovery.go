@@ -39,10 +39,10 @@ before. In the end every count is compared with what was written.`,
 		if err != nil {
 			return err
 		}
-		if f.Operator, err = operatorCommand(); err != nil {
+		if f.Operator, err = self(operatorName); err != nil {
 			return err
 		}
-		return p.benched(true, func(cfg bench.Config) error {
+		return p.benched(func(cfg bench.Config) error {
 			r, err := bench.Recovery(ctx, cfg, f)
 			if err != nil {
 				return err

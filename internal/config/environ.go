@@ -41,10 +41,8 @@ var reserved = []struct{ Name, About string }{
 	{"HOLDFAST_KAFKA_ENGINE", "Kafka client of the Go library where a source or sink does not choose one: `columnar` or `librdkafka`."},
 	{SecretPrefix + "*", "Secrets of a node, which the Kafka properties of exactly-once sinks, of sources on the nodes and of the simple mode refer to as `${env:HOLDFAST_SECRET_NAME}`. Rules say which jobs may use which; without any, all may use all."},
 	{Name: "HOLDFAST_EXAMPLE_CHECKPOINT"},
-	{Name: "HOLDFAST_BENCH_OPERATOR"},
 	{Name: "HOLDFAST_ETCD"},
 	{Name: "HOLDFAST_BENCH_ETCD"},
-	{Name: "HOLDFAST_REDIS_SERVER"},
 	{Name: "HOLDFAST_TOOLS_CACHE"},
 }
 

@@ -204,6 +204,7 @@ var scenarioGroups = []group{
 	{name: "examples", packages: list("integration/e2e/cookbook"), flags: list("-parallel=4"), needs: slices.Concat(cluster, list("recipes"))},
 	{name: "examples", packages: list("integration/e2e/migrations"), needs: list("programs", "postgres", "migrations")},
 	{name: "e2e", packages: list("integration/e2e/..."), needs: cluster},
+	{name: "e2e", packages: list("cmd/holdfast-bench/internal/bench"), tests: "^TestNodes_", needs: list("programs")},
 	{name: "debezium", packages: list("integration/debezium"), needs: list("kafka", "postgres", "debezium")},
 	{name: "registry", packages: list("integration/apicurio"), needs: list("apicurio", "formats")},
 }

@@ -28,7 +28,7 @@ include it. It must be in the directory of this program or in PATH. To build it,
   make build-bench
 
 ` + "`holdfast bench --help`" + ` lists the measurements.`,
-		Example:            "  holdfast bench flush\n  holdfast bench failover --kills 10 -o json",
+		Example:            "  holdfast bench jobs\n  holdfast bench failover --kills 10 -o json",
 		DisableFlagParsing: true,
 		ValidArgsFunction:  completeBench,
 		RunE: func(cmd *cobra.Command, args []string) error {

@@ -1,6 +1,5 @@
 // Package bench measures a cluster of three node processes on this machine. Each
-// measurement checks what the nodes counted before it tells a figure. No figure is
-// judged but what many checkpoints leave behind, which has bounds.
+// measurement checks what the nodes counted before it tells a figure.
 package bench
 
 import (
@@ -16,28 +15,20 @@ import (
 
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
-	"github.com/holdfast-io/holdfast/internal/grpctls"
 )
 
 // Config is what all measurements can be told.
 type Config struct {
-	// Binary is the server program. Addresses, if set, name a running cluster
-	// that is measured instead of one of its own.
-	Binary    string
-	Addresses []string
-	// Client secures calls to Addresses, and TLS the operator processes; without
-	// addresses there is none, whatever the environment says.
-	Client *grpctls.Client
-	TLS    grpctls.Settings
+	// Binary is the server program.
+	Binary string
 	// Patience bounds every wait for an answer.
 	Patience time.Duration
 	// Note tells what is going on.
 	Note func(what string)
 }
 
-// size is the number of nodes of a cluster of a measurement's own, and alone that of
-// one whose state on a host is measured.
-const size, alone = 3, 1
+// size is the number of nodes.
+const size = 3
 
 // startLimit bounds the start of the nodes.
 const startLimit = time.Minute
@@ -46,7 +37,7 @@ const startLimit = time.Minute
 type cluster struct {
 	cfg   Config
 	dir   string
-	local *nodes.Cluster // nil: it was there before
+	local *nodes.Cluster
 	calls *connect.Cluster
 	conns map[string]*grpc.ClientConn
 	// operatorEnv is what else operator processes have in their environment.
@@ -61,42 +52,33 @@ type node struct {
 	pid                    int
 }
 
-// open starts three nodes in a temporary directory, or takes the cluster at
-// Config.Addresses. flags go to each holdfastd.
+// open starts three nodes in a temporary directory. flags go to each holdfastd.
 func open(ctx context.Context, cfg Config, flags ...string) (*cluster, error) {
-	return openSized(ctx, cfg, size, flags...)
-}
-
-func openSized(ctx context.Context, cfg Config, n int, flags ...string) (*cluster, error) {
 	c := &cluster{cfg: cfg, conns: map[string]*grpc.ClientConn{}}
-	addresses := cfg.Addresses
-	if len(addresses) == 0 {
-		cfg.Note("starting nodes")
-		if err := c.start(ctx, n, flags); err != nil {
-			return nil, errors.Join(err, c.close())
-		}
-		addresses = c.local.Addresses()
+	cfg.Note("starting nodes")
+	err := c.start(ctx, flags)
+	if err == nil {
+		c.calls, err = connect.Open(c.local.Addresses(), cfg.Patience, nil)
 	}
-	var err error
-	if c.calls, err = connect.Open(addresses, cfg.Patience, cfg.Client); err != nil {
-		return nil, errors.Join(err, c.close())
-	}
-	// The sentence of an address where nobody answers.
-	err = c.calls.Do(ctx, func(ctx context.Context, conn grpc.ClientConnInterface) error {
-		_, err := connect.View(ctx, conn)
-		return err
-	})
 	if err != nil {
 		return nil, errors.Join(err, c.close())
 	}
 	return c, nil
 }
 
-func (c *cluster) start(ctx context.Context, n int, flags []string) (err error) {
+// openPatient is like open, but with a long session timeout. Otherwise other work on the machine could end a turn.
+func openPatient(ctx context.Context, cfg Config, flags ...string) (*cluster, error) {
+	return open(ctx, cfg, append(flags, "--session-timeout", "30s")...)
+}
+
+// room returns the directory for checkpoints, which a local cluster creates and allows.
+func (c *cluster) room() string { return filepath.Join(c.dir, "checkpoints") }
+
+func (c *cluster) start(ctx context.Context, flags []string) (err error) {
 	if c.dir, err = os.MkdirTemp("", "holdfast-bench-"); err != nil {
 		return err
 	}
-	if c.local, err = nodes.Create(c.dir, n, 0, ""); err != nil {
+	if c.local, err = nodes.Create(c.dir, size, 0, ""); err != nil {
 		return err
 	}
 	c.local.Bound, c.local.NoCheckpointDir, c.local.Flags = true, true, flags
@@ -129,7 +111,7 @@ func (c *cluster) conn(address string) (*grpc.ClientConn, error) {
 	if conn := c.conns[address]; conn != nil {
 		return conn, nil
 	}
-	conn, err := connect.Dial(address, c.cfg.Client)
+	conn, err := connect.Dial(address, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -142,7 +124,7 @@ func (c *cluster) nodes(ctx context.Context) (leader node, others []node, err er
 	give := time.Now().Add(c.patience())
 	for {
 		leader, others, err = c.look(ctx)
-		if err == nil && leader.address != "" && (len(others) > 0 || len(c.calls.Addresses()) == 1) {
+		if err == nil && leader.address != "" && len(others) > 0 {
 			return leader, others, nil
 		}
 		if time.Now().After(give) {
@@ -154,11 +136,8 @@ func (c *cluster) nodes(ctx context.Context) (leader node, others []node, err er
 	}
 }
 
-// patience bounds a wait: nodes of our own may be slow to start.
+// patience bounds a wait: nodes may be slow to start.
 func (c *cluster) patience() time.Duration {
-	if c.local == nil {
-		return c.cfg.Patience
-	}
 	return max(c.cfg.Patience, startLimit)
 }
 
@@ -191,9 +170,6 @@ func (c *cluster) look(ctx context.Context) (leader node, others []node, err err
 }
 
 func (c *cluster) pid(address string) int {
-	if c.local == nil {
-		return 0
-	}
 	for _, n := range c.local.Nodes() {
 		if n.ClientAddress == address {
 			return n.Pid
@@ -202,7 +178,7 @@ func (c *cluster) pid(address string) int {
 	return 0
 }
 
-// dataDir returns where a node of a cluster of our own keeps its data.
+// dataDir returns where a node keeps its data.
 func (c *cluster) dataDir(name string) string { return filepath.Join(c.dir, name) }
 
 func pause(ctx context.Context, d time.Duration) error {

@@ -65,7 +65,7 @@ func (s *callers) openGroup(ctx context.Context, address string, n int) error {
 	if err != nil {
 		return err
 	}
-	conn, err := connect.Dial(address, s.c.cfg.Client)
+	conn, err := connect.Dial(address, nil)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,6 @@ package bench
 import (
 	"context"
 	"crypto/rand"
-	"encoding/binary"
 	"fmt"
 	"sync"
 	"time"
@@ -26,8 +25,8 @@ type client struct {
 	cancel  context.CancelFunc
 	sending sync.Mutex
 	assign  *holdfastv1.Assign
-	// seq and request are the numbers of the last flush and the last Get.
-	seq, request uint64
+	// seq is the number of the last flush.
+	seq uint64
 }
 
 // submit submits a job and returns its id.
@@ -82,7 +81,7 @@ func (c *client) take(ctx context.Context, conn *grpc.ClientConn, jobID string, 
 	return nil
 }
 
-// close cancels the job, so that an existing cluster is left as it was, and ends the stream.
+// close cancels the job and ends the stream.
 func (c *client) close() {
 	c.c.cancelJob(c.job)
 	c.cancel()
@@ -119,20 +118,4 @@ func (c *client) ready(checkpoint uint64, position int64) error {
 	c.seq++
 	return c.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_CheckpointReady{CheckpointReady: &holdfastv1.CheckpointReady{
 		FencingToken: token, Seq: c.seq, CheckpointId: checkpoint, Positions: []*holdfastv1.Position{{Topic: topic, NextOffset: position, LeaderEpoch: -1}}}}})
-}
-
-// appendCounts appends the values in one page of the answer to a Get. An absent key counts as 0.
-func appendCounts(counts []uint64, page *holdfastv1.Values) []uint64 {
-	for _, sec := range page.GetSections() {
-		at := 0
-		for i, found := range sec.Found {
-			n := uint64(0)
-			if found == 1 {
-				n = binary.LittleEndian.Uint64(sec.Values[at:])
-			}
-			counts = append(counts, n)
-			at += int(sec.ValueLengths[i])
-		}
-	}
-	return counts
 }

@@ -11,84 +11,12 @@ import (
 	"slices"
 	"strings"
 	"syscall"
-	"time"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
-	"github.com/holdfast-io/holdfast/internal/machine"
+	"github.com/holdfast-io/holdfast/internal/grpctls"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-// CountConfig says what to count.
-type CountConfig struct {
-	Keys int64
-	// Interval is that of the checkpoints.
-	Interval time.Duration
-	// WarmUp goes before the measurement, which takes Duration.
-	WarmUp, Duration time.Duration
-	// Operator is the command line of the process that counts; see Counter.
-	Operator []string
-}
-
-// CountReport is what one operator process counts on one slot.
-type CountReport struct {
-	Machine machine.Description `json:"machine"`
-	Keys    int64               `json:"keys"`
-	// RecordsPerSecond is by the clock, RecordsPerCoreSecond by the processor time
-	// of the operator process.
-	RecordsPerSecond     float64 `json:"records_per_second"`
-	RecordsPerCoreSecond float64 `json:"records_per_core_second"`
-	EntriesPerSecond     float64 `json:"log_entries_per_second"`
-	CheckpointsPerSecond float64 `json:"checkpoints_per_second"`
-	// Counted are the records in the checkpoint that was compared.
-	Counted int64 `json:"counted_records"`
-}
-
-// Count runs the counter on a generated source in a process of its own.
-func Count(ctx context.Context, cfg Config, f CountConfig) (r *CountReport, err error) {
-	r = &CountReport{Machine: machine.Describe(), Keys: f.Keys}
-	c, err := open(ctx, cfg)
-	if err != nil {
-		return nil, err
-	}
-	defer closing(c, &err)
-	leader, _, err := c.nodes(ctx)
-	if err != nil {
-		return nil, err
-	}
-	op, err := c.startCounter(ctx, f)
-	if err != nil {
-		return nil, err
-	}
-	defer op.c.cancelJob(op.job)
-	defer op.end()
-	cfg.Note("the counter warms up")
-	if _, err := op.line(); err != nil {
-		return nil, err
-	}
-	before, err := c.sofar(ctx, leader, op.job)
-	if err != nil {
-		return nil, err
-	}
-	cfg.Note("counting")
-	done, err := op.line()
-	if err != nil {
-		return nil, err
-	}
-	after, err := c.sofar(ctx, leader, op.job)
-	if err != nil {
-		return nil, err
-	}
-	op.end()
-	cfg.Note("comparing a checkpoint with its positions")
-	if r.Counted, err = c.checkCounted(ctx, op.job); err != nil {
-		return nil, err
-	}
-	r.RecordsPerSecond, r.RecordsPerCoreSecond = done.Records/done.Seconds, done.Records/done.CPUSeconds
-	r.EntriesPerSecond = float64(after.entries-before.entries) / done.Seconds
-	r.CheckpointsPerSecond = float64(after.checkpoints-before.checkpoints) / done.Seconds
-	return r, nil
-}
 
 // counter is the operator process.
 type counter struct {
@@ -98,16 +26,11 @@ type counter struct {
 	lines *bufio.Scanner
 }
 
-func (c *cluster) startCounter(ctx context.Context, f CountConfig) (*counter, error) {
-	return c.startOperator(ctx, jobName(), f.Operator, "--keys", fmt.Sprint(f.Keys),
-		"--interval", f.Interval.String(), "--warm-up", f.WarmUp.String(), "--duration", f.Duration.String())
-}
-
 // startOperator starts an operator process of a job of a measurement.
 func (c *cluster) startOperator(ctx context.Context, job string, command []string, args ...string) (*counter, error) {
 	op := &counter{c: c, job: job}
 	op.cmd = exec.CommandContext(ctx, command[0], slices.Concat(command[1:], []string{"--job", job}, args)...)
-	op.cmd.Env = slices.Concat(os.Environ(), c.cfg.TLS.Override(), []string{"HOLDFAST_ADDRESS=" + strings.Join(c.calls.Addresses(), ",")}, c.operatorEnv)
+	op.cmd.Env = slices.Concat(os.Environ(), grpctls.Settings{}.Override(), []string{"HOLDFAST_ADDRESS=" + strings.Join(c.calls.Addresses(), ",")}, c.operatorEnv)
 	op.cmd.Stderr = os.Stderr
 	out, err := op.cmd.StdoutPipe()
 	if err != nil {

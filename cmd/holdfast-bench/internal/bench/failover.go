@@ -103,6 +103,9 @@ func (c *cluster) openSlotPatiently(ctx context.Context, address string) (*slot,
 	}
 }
 
+// window is the number of flushes that the protocol allows in flight (Welcome.limits).
+const window = 64
+
 // firstCommit sends flushes and returns the time since killed of the first ack of
 // one of them; then it waits for the others.
 func (s *slot) firstCommit(keys []int, killed time.Time) (gap time.Duration, err error) {

@@ -172,20 +172,6 @@ func (s *slot) acked(seq uint64) error {
 	}
 }
 
-// get reads the values of keys. An absent key counts as 0.
-func (s *slot) get(keys []int) (counts []uint64, err error) {
-	s.request++
-	sec := &holdfastv1.KeySection{StateId: s.assign.StateIds[0].Id}
-	sec.KeyLengths, sec.Keys = keyColumn(keys)
-	err = s.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_Get{Get: &holdfastv1.Get{
-		FencingToken: s.assign.FencingToken, RequestId: s.request, Sections: []*holdfastv1.KeySection{sec}}}})
-	for page := (*holdfastv1.Values)(nil); err == nil && !page.GetLast(); {
-		page, err = next(s, s.values)
-		counts = appendCounts(counts, page)
-	}
-	return counts, err
-}
-
 // check compares the state with what it must hold: every acknowledged change is
 // there once.
 func (s *slot) check(ctx context.Context) error {
@@ -228,4 +214,13 @@ func (c *cluster) scan(ctx context.Context, state *holdfastv1.StateSelector) (ma
 			return out, nil
 		}
 	}
+}
+
+// run returns n consecutive keys.
+func run(first, n int) []int {
+	keys := make([]int, n)
+	for i := range keys {
+		keys[i] = first + i
+	}
+	return keys
 }

@@ -24,9 +24,7 @@ type counting struct {
 	// peer is "job", "batches" for one whose function takes many values at a time, "simple" for the simple mode,
 	// "loop" for the same on a map of Go, without a node, or "pairs" for one that emits each record with its count.
 	peer                string
-	parallelism         int    // of pairs
-	function            string // of slow, which takes so long for each record
-	takes               time.Duration
+	parallelism         int // of pairs
 	servers, topic, job string
 	backend, directory  string
 	interval            time.Duration // 0: no checkpoints
@@ -37,8 +35,6 @@ type counting struct {
 func countFlags(set *flag.FlagSet) *counting {
 	c := &counting{}
 	set.StringVar(&c.peer, "count", "", "count the input by key: job, batches for a function that takes many values at a time, simple for the simple mode, pairs for one that puts each record out with its count, or loop for a map of Go without a node")
-	set.StringVar(&c.function, "function", "", "of -count slow: stateful, stateless, batch, chained or chained-batch")
-	set.DurationVar(&c.takes, "takes", 0, "time of the function of -count slow for each record")
 	set.IntVar(&c.parallelism, "parallelism", 1, "of -count pairs")
 	set.StringVar(&c.backend, "backend", "filesystem", "of the state of -count")
 	set.IntVar(&c.workingCopy, "working-copy", 0, "bytes that the client keeps of it; 0 is its default")
@@ -69,16 +65,12 @@ func (c *counting) run(ctx context.Context, log *slog.Logger) error {
 		return c.runPairs(ctx, log)
 	case "simple":
 		return c.runSimple(ctx)
-	case "slow":
-		return c.runSlow(ctx, log)
-	case "timers":
-		return c.runTimers(ctx, log)
 	case "minutes", "hours":
 		return c.runWindows(ctx, log)
 	case "loop":
 		return c.runLoop(ctx, log)
 	}
-	return fmt.Errorf("-count is %q and must be job, batches, simple, pairs, slow, timers, minutes, hours or loop", c.peer)
+	return fmt.Errorf("-count is %q and must be job, batches, simple, pairs, minutes, hours or loop", c.peer)
 }
 
 // countByKey counts in one ValueState.
