@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	_ "github.com/holdfast-io/holdfast/internal/testseed/rapidseed"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // cell is the oracle's stored value: what the encoding says, in Go.
@@ -28,25 +29,25 @@ type timed struct {
 
 // operand is the oracle's operand.
 type operand struct {
-	op      Op
+	op      keyedstate.Op
 	value   string
 	list    []string
 	entries map[string]string
 	keys    []string
 }
 
-func (o operand) encode(k Kind) (b []byte) {
+func (o operand) encode(k keyedstate.Kind) (b []byte) {
 	switch {
-	case o.op == OpDelete:
-	case o.op == OpMapDelete:
+	case o.op == keyedstate.OpDelete:
+	case o.op == keyedstate.OpMapDelete:
 		for _, key := range slices.Sorted(slices.Values(o.keys)) {
 			b = statevalue.AppendKey(b, []byte(key))
 		}
-	case k == KindMap:
+	case k == keyedstate.KindMap:
 		for _, key := range slices.Sorted(maps.Keys(o.entries)) {
 			b = statevalue.AppendEntry(b, []byte(key), []byte(o.entries[key]))
 		}
-	case k == KindList:
+	case k == keyedstate.KindList:
 		for _, e := range o.list {
 			b = statevalue.AppendElement(b, []byte(e))
 		}
@@ -57,7 +58,7 @@ func (o operand) encode(k Kind) (b []byte) {
 }
 
 // apply returns the oracle of Combine.
-func (c cell) apply(cfg *StateConfig, o operand, now int64) cell {
+func (c cell) apply(cfg *keyedstate.StateConfig, o operand, now int64) cell {
 	dead := func(t timed) bool { return cfg.TTLMs > 0 && t.at+cfg.TTLMs <= now }
 	at := int64(0)
 	if cfg.TTLMs > 0 {
@@ -65,18 +66,18 @@ func (c cell) apply(cfg *StateConfig, o operand, now int64) cell {
 	}
 	next := cell{m: map[string]timed{}}
 	switch {
-	case o.op == OpDelete:
+	case o.op == keyedstate.OpDelete:
 		return next
-	case cfg.Kind == KindValue:
+	case cfg.Kind == keyedstate.KindValue:
 		next.found, next.value = true, timed{at, o.value}
-		if o.op != OpPut && c.found && !dead(c.value) {
+		if o.op != keyedstate.OpPut && c.found && !dead(c.value) {
 			state := map[string]string{"": c.value.value}
-			modelOp(state, o.op, cfg.Type == TypeFloat64, "", o.value)
+			modelOp(state, o.op, cfg.Type == keyedstate.TypeFloat64, "", o.value)
 			next.value.value = state[""]
 		}
 		return next
-	case cfg.Kind == KindList:
-		if o.op == OpAppend {
+	case cfg.Kind == keyedstate.KindList:
+		if o.op == keyedstate.OpAppend {
 			next.list = slices.Clone(c.list)
 			if len(c.list) > 0 && dead(c.list[0]) {
 				next.list = slices.DeleteFunc(next.list, dead)
@@ -86,7 +87,7 @@ func (c cell) apply(cfg *StateConfig, o operand, now int64) cell {
 			next.list = append(next.list, timed{at, e})
 		}
 	default:
-		if o.op != OpPut {
+		if o.op != keyedstate.OpPut {
 			maps.Copy(next.m, c.m)
 			maps.DeleteFunc(next.m, func(_ string, t timed) bool { return dead(t) })
 		}
@@ -102,16 +103,16 @@ func (c cell) apply(cfg *StateConfig, o operand, now int64) cell {
 }
 
 // live returns the oracle of Live.
-func (c cell) live(cfg *StateConfig, now int64) cell {
+func (c cell) live(cfg *keyedstate.StateConfig, now int64) cell {
 	dead := func(t timed) bool { return cfg.TTLMs > 0 && t.at+cfg.TTLMs <= now }
 	next := cell{found: c.found, value: c.value, m: map[string]timed{}}
 	switch cfg.Kind {
-	case KindValue:
+	case keyedstate.KindValue:
 		if dead(c.value) {
 			return cell{m: map[string]timed{}}
 		}
 		return next
-	case KindList:
+	case keyedstate.KindList:
 		next.list = slices.DeleteFunc(slices.Clone(c.list), dead)
 	default:
 		maps.Copy(next.m, c.m)
@@ -122,7 +123,7 @@ func (c cell) live(cfg *StateConfig, now int64) cell {
 }
 
 // encode returns the stored value of a cell.
-func (c cell) encode(cfg *StateConfig) (b []byte) {
+func (c cell) encode(cfg *keyedstate.StateConfig) (b []byte) {
 	ttl := cfg.TTLMs > 0
 	add := func(t timed, f func(dst, v []byte) []byte) {
 		if ttl {
@@ -131,9 +132,9 @@ func (c cell) encode(cfg *StateConfig) (b []byte) {
 		b = f(b, []byte(t.value))
 	}
 	switch cfg.Kind {
-	case KindValue:
+	case keyedstate.KindValue:
 		add(c.value, func(dst, v []byte) []byte { return append(dst, v...) })
-	case KindList:
+	case keyedstate.KindList:
 		for _, t := range c.list {
 			add(t, statevalue.AppendElement)
 		}
@@ -146,33 +147,33 @@ func (c cell) encode(cfg *StateConfig) (b []byte) {
 }
 
 // stateKinds returns the configurations that tests run over.
-func stateKinds() (out []StateConfig) {
+func stateKinds() (out []keyedstate.StateConfig) {
 	for _, ttl := range []int64{0, 10} {
-		for _, kind := range []Kind{KindValue, KindList, KindMap} {
-			for _, typ := range []Type{TypeOther, TypeInt64, TypeFloat64} {
-				out = append(out, StateConfig{ID: uint32(len(out) + 1), Kind: kind, Type: typ, TTLMs: ttl})
+		for _, kind := range []keyedstate.Kind{keyedstate.KindValue, keyedstate.KindList, keyedstate.KindMap} {
+			for _, typ := range []keyedstate.Type{keyedstate.TypeOther, keyedstate.TypeInt64, keyedstate.TypeFloat64} {
+				out = append(out, keyedstate.StateConfig{ID: uint32(len(out) + 1), Kind: kind, Type: typ, TTLMs: ttl})
 			}
 		}
 	}
 	return out
 }
 
-func opsOfKind(c *StateConfig) []Op {
-	var ops []Op
-	for op := OpPut; op <= OpMapDelete; op++ {
-		if op == OpDelete || (statevalue.State{Kind: c.Kind, Type: c.Type}).Allows(op) {
+func opsOfKind(c *keyedstate.StateConfig) []keyedstate.Op {
+	var ops []keyedstate.Op
+	for op := keyedstate.OpPut; op <= keyedstate.OpMapDelete; op++ {
+		if op == keyedstate.OpDelete || (statevalue.State{Kind: c.Kind, Type: c.Type}).Allows(op) {
 			ops = append(ops, op)
 		}
 	}
 	return ops
 }
 
-func drawOperand(t *rapid.T, cfg *StateConfig) operand {
+func drawOperand(t *rapid.T, cfg *keyedstate.StateConfig) operand {
 	value := func() string {
 		switch cfg.Type {
-		case TypeInt64:
+		case keyedstate.TypeInt64:
 			return i64(int64(rapid.IntRange(-3, 3).Draw(t, "int")))
-		case TypeFloat64:
+		case keyedstate.TypeFloat64:
 			return f64(float64(rapid.IntRange(-3, 3).Draw(t, "float")) / 8)
 		}
 		return rapid.SampledFrom([]string{"", "x", "yy", "a longer value"}).Draw(t, "bytes")
@@ -180,18 +181,18 @@ func drawOperand(t *rapid.T, cfg *StateConfig) operand {
 	o := operand{op: rapid.SampledFrom(opsOfKind(cfg)).Draw(t, "op"), entries: map[string]string{}}
 	n := rapid.IntRange(0, 3).Draw(t, "n")
 	switch {
-	case o.op == OpDelete:
-	case o.op == OpMapDelete:
+	case o.op == keyedstate.OpDelete:
+	case o.op == keyedstate.OpMapDelete:
 		for range n {
 			o.keys = append(o.keys, rapid.SampledFrom([]string{"", "a", "ab", "b"}).Draw(t, "key"))
 		}
 		slices.Sort(o.keys)
 		o.keys = slices.Compact(o.keys)
-	case cfg.Kind == KindMap:
+	case cfg.Kind == keyedstate.KindMap:
 		for range n {
 			o.entries[rapid.SampledFrom([]string{"", "a", "ab", "b"}).Draw(t, "key")] = value()
 		}
-	case cfg.Kind == KindList:
+	case cfg.Kind == keyedstate.KindList:
 		for range n {
 			o.list = append(o.list, value())
 		}
@@ -276,12 +277,12 @@ func TestFold_What(t *testing.T) {
 	for _, cfg := range stateKinds() {
 		for _, first := range opsOfKind(&cfg) {
 			for _, second := range opsOfKind(&cfg) {
-				replaces := second == OpPut || second == OpDelete
-				known := first == OpPut || first == OpDelete
-				same := first == second && (first != OpAdd || cfg.Type == TypeInt64)
+				replaces := second == keyedstate.OpPut || second == keyedstate.OpDelete
+				known := first == keyedstate.OpPut || first == keyedstate.OpDelete
+				same := first == second && (first != keyedstate.OpAdd || cfg.Type == keyedstate.TypeInt64)
 				want := replaces || cfg.TTLMs == 0 && (known || same)
-				arg := func(op Op) []byte {
-					if cfg.Kind == KindValue && cfg.Type.Numeric() && op != OpDelete {
+				arg := func(op keyedstate.Op) []byte {
+					if cfg.Kind == keyedstate.KindValue && cfg.Type.Numeric() && op != keyedstate.OpDelete {
 						return []byte(i64(1))
 					}
 					return nil
@@ -307,46 +308,46 @@ func TestCheckOperand_Refuses(t *testing.T) {
 		}
 		return b
 	}
-	value, ints := StateConfig{}, StateConfig{Type: TypeInt64}
-	lists, maps := StateConfig{Kind: KindList}, StateConfig{Kind: KindMap}
-	intLists, intMaps := StateConfig{Kind: KindList, Type: TypeInt64}, StateConfig{Kind: KindMap, Type: TypeInt64}
+	value, ints := keyedstate.StateConfig{}, keyedstate.StateConfig{Type: keyedstate.TypeInt64}
+	lists, maps := keyedstate.StateConfig{Kind: keyedstate.KindList}, keyedstate.StateConfig{Kind: keyedstate.KindMap}
+	intLists, intMaps := keyedstate.StateConfig{Kind: keyedstate.KindList, Type: keyedstate.TypeInt64}, keyedstate.StateConfig{Kind: keyedstate.KindMap, Type: keyedstate.TypeInt64}
 	for name, c := range map[string]struct {
-		cfg     StateConfig
-		op      Op
+		cfg     keyedstate.StateConfig
+		op      keyedstate.Op
 		operand []byte
 		want    error
 	}{
-		"APPEND on a value":          {value, OpAppend, list("a"), ErrTypeMismatch},
-		"APPEND on a number":         {ints, OpAppend, list("a"), ErrTypeMismatch},
-		"APPEND on a map":            {maps, OpAppend, list("a"), ErrTypeMismatch},
-		"MAP_PUT on a value":         {value, OpMapPut, entries("a"), ErrTypeMismatch},
-		"MAP_PUT on a list":          {lists, OpMapPut, entries("a"), ErrTypeMismatch},
-		"MAP_DELETE on a list":       {lists, OpMapDelete, list("a"), ErrTypeMismatch},
-		"ADD on a list of numbers":   {intLists, OpAdd, []byte(i64(1)), ErrTypeMismatch},
-		"MIN on a map of numbers":    {intMaps, OpMin, []byte(i64(1)), ErrTypeMismatch},
-		"ADD on bytes":               {value, OpAdd, []byte(i64(1)), ErrTypeMismatch},
-		"short number in a list":     {intLists, OpAppend, list(i64(1), "1234567"), ErrTypeMismatch},
-		"short number in a map":      {intMaps, OpMapPut, entries("a"), ErrTypeMismatch},
-		"list cut in a length":       {lists, OpPut, []byte{1, 0, 0}, ErrMalformed},
-		"list cut in an element":     {lists, OpAppend, list("abc")[:6], ErrMalformed},
-		"huge length":                {lists, OpAppend, []byte{255, 255, 255, 255}, ErrMalformed},
-		"map cut in a value":         {maps, OpPut, entries("a")[:9], ErrMalformed},
-		"map without a value":        {maps, OpMapPut, entries("a")[:5], ErrMalformed},
-		"map out of order":           {maps, OpMapPut, entries("b", "a"), ErrMalformed},
-		"map with a key twice":       {maps, OpPut, entries("a", "a"), ErrMalformed},
-		"keys out of order":          {maps, OpMapDelete, list("b", "a"), ErrMalformed},
-		"keys twice":                 {maps, OpMapDelete, list("", ""), ErrMalformed},
-		"keys cut":                   {maps, OpMapDelete, list("ab")[:5], ErrMalformed},
-		"DELETE with a value":        {lists, OpDelete, list("a"), ErrMalformed},
-		"op 0":                       {value, 0, nil, ErrMalformed},
-		"op 9":                       {value, 9, nil, ErrMalformed},
-		"an empty list is none":      {lists, OpPut, nil, nil},
-		"empty elements and keys":    {maps, OpMapPut, entries(""), nil},
-		"keys by unsigned bytes":     {maps, OpMapDelete, list("\x7f", "\x80"), nil},
-		"a prefix comes first":       {maps, OpMapPut, entries("a", "ab", "b"), nil},
-		"DELETE of a map":            {maps, OpDelete, nil, nil},
-		"numbers in a list":          {intLists, OpAppend, list(i64(1), i64(2)), nil},
-		"a list is no map of itself": {maps, OpMapPut, list("a", "b", "a", "c"), ErrMalformed},
+		"APPEND on a value":          {value, keyedstate.OpAppend, list("a"), keyedstate.ErrTypeMismatch},
+		"APPEND on a number":         {ints, keyedstate.OpAppend, list("a"), keyedstate.ErrTypeMismatch},
+		"APPEND on a map":            {maps, keyedstate.OpAppend, list("a"), keyedstate.ErrTypeMismatch},
+		"MAP_PUT on a value":         {value, keyedstate.OpMapPut, entries("a"), keyedstate.ErrTypeMismatch},
+		"MAP_PUT on a list":          {lists, keyedstate.OpMapPut, entries("a"), keyedstate.ErrTypeMismatch},
+		"MAP_DELETE on a list":       {lists, keyedstate.OpMapDelete, list("a"), keyedstate.ErrTypeMismatch},
+		"ADD on a list of numbers":   {intLists, keyedstate.OpAdd, []byte(i64(1)), keyedstate.ErrTypeMismatch},
+		"MIN on a map of numbers":    {intMaps, keyedstate.OpMin, []byte(i64(1)), keyedstate.ErrTypeMismatch},
+		"ADD on bytes":               {value, keyedstate.OpAdd, []byte(i64(1)), keyedstate.ErrTypeMismatch},
+		"short number in a list":     {intLists, keyedstate.OpAppend, list(i64(1), "1234567"), keyedstate.ErrTypeMismatch},
+		"short number in a map":      {intMaps, keyedstate.OpMapPut, entries("a"), keyedstate.ErrTypeMismatch},
+		"list cut in a length":       {lists, keyedstate.OpPut, []byte{1, 0, 0}, keyedstate.ErrMalformed},
+		"list cut in an element":     {lists, keyedstate.OpAppend, list("abc")[:6], keyedstate.ErrMalformed},
+		"huge length":                {lists, keyedstate.OpAppend, []byte{255, 255, 255, 255}, keyedstate.ErrMalformed},
+		"map cut in a value":         {maps, keyedstate.OpPut, entries("a")[:9], keyedstate.ErrMalformed},
+		"map without a value":        {maps, keyedstate.OpMapPut, entries("a")[:5], keyedstate.ErrMalformed},
+		"map out of order":           {maps, keyedstate.OpMapPut, entries("b", "a"), keyedstate.ErrMalformed},
+		"map with a key twice":       {maps, keyedstate.OpPut, entries("a", "a"), keyedstate.ErrMalformed},
+		"keys out of order":          {maps, keyedstate.OpMapDelete, list("b", "a"), keyedstate.ErrMalformed},
+		"keys twice":                 {maps, keyedstate.OpMapDelete, list("", ""), keyedstate.ErrMalformed},
+		"keys cut":                   {maps, keyedstate.OpMapDelete, list("ab")[:5], keyedstate.ErrMalformed},
+		"DELETE with a value":        {lists, keyedstate.OpDelete, list("a"), keyedstate.ErrMalformed},
+		"op 0":                       {value, 0, nil, keyedstate.ErrMalformed},
+		"op 9":                       {value, 9, nil, keyedstate.ErrMalformed},
+		"an empty list is none":      {lists, keyedstate.OpPut, nil, nil},
+		"empty elements and keys":    {maps, keyedstate.OpMapPut, entries(""), nil},
+		"keys by unsigned bytes":     {maps, keyedstate.OpMapDelete, list("\x7f", "\x80"), nil},
+		"a prefix comes first":       {maps, keyedstate.OpMapPut, entries("a", "ab", "b"), nil},
+		"DELETE of a map":            {maps, keyedstate.OpDelete, nil, nil},
+		"numbers in a list":          {intLists, keyedstate.OpAppend, list(i64(1), i64(2)), nil},
+		"a list is no map of itself": {maps, keyedstate.OpMapPut, list("a", "b", "a", "c"), keyedstate.ErrMalformed},
 	} {
 		if err := c.cfg.CheckOperand(c.op, c.operand); !errors.Is(err, c.want) {
 			t.Errorf("%s: %v, want %v", name, err, c.want)
@@ -356,18 +357,18 @@ func TestCheckOperand_Refuses(t *testing.T) {
 
 func TestCheckStored_Refuses(t *testing.T) {
 	for name, c := range map[string]struct {
-		cfg    StateConfig
+		cfg    keyedstate.StateConfig
 		stored []byte
 	}{
-		"empty list":           {StateConfig{Kind: KindList}, nil},
-		"empty map":            {StateConfig{Kind: KindMap, TTLMs: 1}, nil},
-		"value without a time": {StateConfig{TTLMs: 1}, []byte("1234567")},
-		"short number":         {StateConfig{Type: TypeInt64}, []byte("1234567")},
-		"number and no time":   {StateConfig{Type: TypeInt64, TTLMs: 1}, []byte(i64(1))},
-		"list without times":   {StateConfig{Kind: KindList, TTLMs: 1}, statevalue.AppendElement(nil, []byte("abc"))},
-		"map out of order":     {StateConfig{Kind: KindMap}, statevalue.AppendEntry(statevalue.AppendEntry(nil, []byte("b"), nil), []byte("a"), nil)},
+		"empty list":           {keyedstate.StateConfig{Kind: keyedstate.KindList}, nil},
+		"empty map":            {keyedstate.StateConfig{Kind: keyedstate.KindMap, TTLMs: 1}, nil},
+		"value without a time": {keyedstate.StateConfig{TTLMs: 1}, []byte("1234567")},
+		"short number":         {keyedstate.StateConfig{Type: keyedstate.TypeInt64}, []byte("1234567")},
+		"number and no time":   {keyedstate.StateConfig{Type: keyedstate.TypeInt64, TTLMs: 1}, []byte(i64(1))},
+		"list without times":   {keyedstate.StateConfig{Kind: keyedstate.KindList, TTLMs: 1}, statevalue.AppendElement(nil, []byte("abc"))},
+		"map out of order":     {keyedstate.StateConfig{Kind: keyedstate.KindMap}, statevalue.AppendEntry(statevalue.AppendEntry(nil, []byte("b"), nil), []byte("a"), nil)},
 	} {
-		if err := c.cfg.CheckStored(c.stored); !errors.Is(err, ErrMalformed) {
+		if err := c.cfg.CheckStored(c.stored); !errors.Is(err, keyedstate.ErrMalformed) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -375,13 +376,13 @@ func TestCheckStored_Refuses(t *testing.T) {
 
 // TestLive_Edges: a time so large that adding the TTL overflows never comes.
 func TestLive_Edges(t *testing.T) {
-	cfg := StateConfig{TTLMs: MaxTTLMs}
-	for at, want := range map[int64]bool{0: false, math.MinInt64: false, math.MaxInt64: true, math.MaxInt64 - MaxTTLMs: false, math.MaxInt64 - MaxTTLMs + 1: true} {
+	cfg := keyedstate.StateConfig{TTLMs: keyedstate.MaxTTLMs}
+	for at, want := range map[int64]bool{0: false, math.MinInt64: false, math.MaxInt64: true, math.MaxInt64 - keyedstate.MaxTTLMs: false, math.MaxInt64 - keyedstate.MaxTTLMs + 1: true} {
 		if _, found := cfg.Live(nil, statevalue.AppendTime(nil, at), math.MaxInt64); found != want {
 			t.Errorf("at %d: found %v", at, found)
 		}
 	}
-	cfg = StateConfig{TTLMs: 10, ReturnExpired: true}
+	cfg = keyedstate.StateConfig{TTLMs: 10, ReturnExpired: true}
 	old := statevalue.AppendTime(nil, 5)
 	if v, found := cfg.Visible(nil, old, 15); !found || string(v) != string(old) {
 		t.Error("ReturnExpired hides what is over")
@@ -399,12 +400,12 @@ func TestLive_Edges(t *testing.T) {
 func FuzzCombine(f *testing.F) {
 	element := statevalue.AppendTimedElement(nil, 5, []byte("12345678"))
 	entry := statevalue.AppendTimedEntry(nil, 5, []byte("k"), []byte("12345678"))
-	f.Add(byte(1), byte(0), int64(10), OpAppend, element, element[8:], int64(20))
-	f.Add(byte(2), byte(1), int64(10), OpMapPut, entry, entry[8:], int64(12))
-	f.Add(byte(2), byte(0), int64(0), OpMapDelete, entry[8:], []byte{1, 0, 0, 0, 'k'}, int64(12))
-	f.Add(byte(0), byte(2), int64(10), OpMax, append([]byte(i64(3)), f64(1)...), []byte(f64(2)), int64(5))
-	f.Fuzz(func(t *testing.T, kind, typ byte, ttl int64, op Op, old, operand []byte, now int64) {
-		cfg := StateConfig{Kind: Kind(kind % 3), Type: Type(typ % 3), TTLMs: ttl & (1<<30 - 1)}
+	f.Add(byte(1), byte(0), int64(10), keyedstate.OpAppend, element, element[8:], int64(20))
+	f.Add(byte(2), byte(1), int64(10), keyedstate.OpMapPut, entry, entry[8:], int64(12))
+	f.Add(byte(2), byte(0), int64(0), keyedstate.OpMapDelete, entry[8:], []byte{1, 0, 0, 0, 'k'}, int64(12))
+	f.Add(byte(0), byte(2), int64(10), keyedstate.OpMax, append([]byte(i64(3)), f64(1)...), []byte(f64(2)), int64(5))
+	f.Fuzz(func(t *testing.T, kind, typ byte, ttl int64, op keyedstate.Op, old, operand []byte, now int64) {
+		cfg := keyedstate.StateConfig{Kind: keyedstate.Kind(kind % 3), Type: keyedstate.Type(typ % 3), TTLMs: ttl & (1<<30 - 1)}
 		stored := cfg.CheckStored(old) == nil
 		good := cfg.CheckOperand(op, operand) == nil
 		got, kept, err := cfg.Combine(nil, op, old, true, operand, now)
@@ -427,6 +428,6 @@ func FuzzCombine(f *testing.F) {
 				t.Fatalf("the folded operand is %v", err)
 			}
 		}
-		_, _, _ = cfg.Fold(nil, op, operand, OpPut, old)
+		_, _, _ = cfg.Fold(nil, op, operand, keyedstate.OpPut, old)
 	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // TestView_WhileApplying: views are written, hashed and read with no lock
@@ -21,11 +22,11 @@ func TestView_WhileApplying(t *testing.T) {
 			for k := range 100 {
 				key := fmt.Sprintf("k%d", (int(round)*7+i*13+k*3)%700)
 				if (k+i)%5 == 0 {
-					sec.op(OpDelete, key, "")
+					sec.op(keyedstate.OpDelete, key, "")
 				} else {
 					sec.put(key, fmt.Sprintf("%0*d", k%50, round))
 				}
-				n.op(OpAdd, key, i64(1))
+				n.op(keyedstate.OpAdd, key, i64(1))
 			}
 			apply(t, s, sec, n)
 		}
@@ -54,14 +55,14 @@ func checkView(t *testing.T, view *View, frozen *Frozen, want uint64) {
 		t.Errorf("a view changed: %v", err)
 	}
 	_, entries, _ := frozen.Bytes(stBytes)
-	page, _, done, err := frozen.Scan(stBytes, Cursor{}, 10_000, 1<<30)
+	page, _, done, err := frozen.Scan(stBytes, keyedstate.Cursor{}, 10_000, 1<<30)
 	if err != nil || !done || int64(len(page.KeyLengths)) != entries {
 		t.Errorf("scan of %d entries: %d, %v, %v", entries, len(page.KeyLengths), done, err)
 	}
-	var v Values
+	var v keyedstate.Values
 	for i, n := range page.KeyLengths[:min(10, len(page.KeyLengths))] {
 		v.Reset()
-		err := frozen.Get(stBytes, ByHash, []uint32{n}, page.Keys[:n], &v)
+		err := frozen.Get(stBytes, keyedstate.ByHash, []uint32{n}, page.Keys[:n], &v)
 		if err != nil || string(v.Values) != string(page.Values[:page.ValueLengths[i]]) {
 			t.Errorf("key %q: %q, %v", page.Keys[:n], v.Values, err)
 		}
@@ -75,12 +76,12 @@ func TestGet_Concurrent(t *testing.T) {
 	var wg sync.WaitGroup
 	for range 4 {
 		wg.Go(func() {
-			var v Values
+			var v keyedstate.Values
 			for range 300 {
 				v.Reset()
 				mu.RLock()
-				err := s.Get(1, 0, stInt, ByHash, []uint32{1}, []byte("n"), &v)
-				_, _, _, scanErr := s.Scan(1, 1, stBytes, Cursor{}, 10, 100)
+				err := s.Get(1, 0, stInt, keyedstate.ByHash, []uint32{1}, []byte("n"), &v)
+				_, _, _, scanErr := s.Scan(1, 1, stBytes, keyedstate.Cursor{}, 10, 100)
 				_ = s.Hash()
 				mu.RUnlock()
 				if err != nil || scanErr != nil || len(v.Values) != statevalue.NumberBytes {
@@ -91,7 +92,7 @@ func TestGet_Concurrent(t *testing.T) {
 	}
 	for range 300 {
 		mu.Lock()
-		apply(t, s, section(stInt).op(OpAdd, "n", i64(1)))
+		apply(t, s, section(stInt).op(keyedstate.OpAdd, "n", i64(1)))
 		mu.Unlock()
 	}
 	wg.Wait()

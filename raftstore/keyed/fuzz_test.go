@@ -8,6 +8,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // FuzzRead: no input makes Read panic, and what it accepts is consistent. The
@@ -45,15 +46,15 @@ func FuzzApply(f *testing.F) {
 		}
 		return b
 	}
-	f.Add(stBytes, int64(ByHash), []byte{1, 2, 1}, words(1, 1, 2), []byte("abcd"), words(3, 0, 1), []byte("abcd"))
-	f.Add(stInt, int64(ByHash), []byte{3, 4, 5}, words(1, 1, 1), []byte("aaa"), words(8, 8, 8), make([]byte, 24))
+	f.Add(stBytes, int64(keyedstate.ByHash), []byte{1, 2, 1}, words(1, 1, 2), []byte("abcd"), words(3, 0, 1), []byte("abcd"))
+	f.Add(stInt, int64(keyedstate.ByHash), []byte{3, 4, 5}, words(1, 1, 1), []byte("aaa"), words(8, 8, 8), make([]byte, 24))
 	f.Add(stFloat, int64(3), []byte{0, 9}, words(1<<31, 1<<31), []byte{}, words(1<<31, 1<<31), []byte{})
 	one := []byte(elementsOf("a"))
-	f.Add(stList, int64(ByHash), []byte{6, 6, 1, 2}, words(1, 1, 1, 1), []byte("aaba"), words(5, 5, 0, 0), append(one, one...))
-	f.Add(stMapTTL, int64(ByHash), []byte{7, 8}, words(1, 1), []byte("aa"), words(10, 5), append([]byte(entriesOf("k", "v")), elementsOf("k")...))
-	f.Add(stIntTTL, int64(ByHash), []byte{3, 4, 5}, words(1, 1, 1), []byte("aaa"), words(8, 8, 8), make([]byte, 24))
+	f.Add(stList, int64(keyedstate.ByHash), []byte{6, 6, 1, 2}, words(1, 1, 1, 1), []byte("aaba"), words(5, 5, 0, 0), append(one, one...))
+	f.Add(stMapTTL, int64(keyedstate.ByHash), []byte{7, 8}, words(1, 1), []byte("aa"), words(10, 5), append([]byte(entriesOf("k", "v")), elementsOf("k")...))
+	f.Add(stIntTTL, int64(keyedstate.ByHash), []byte{3, 4, 5}, words(1, 1, 1), []byte("aaa"), words(8, 8, 8), make([]byte, 24))
 	f.Fuzz(func(t *testing.T, state uint32, group int64, ops, keyLengths, keys, valueLengths, values []byte) {
-		sec := Section{StateID: state, KeyGroup: group, Ops: ops, Keys: keys, Values: values,
+		sec := keyedstate.Section{StateID: state, KeyGroup: group, Ops: ops, Keys: keys, Values: values,
 			KeyLengths: fuzzLengths(keyLengths), ValueLengths: fuzzLengths(valueLengths)}
 		for _, co := range []bool{false, true} {
 			cfg := testConfig()
@@ -62,18 +63,18 @@ func FuzzApply(f *testing.F) {
 			s := newStore(t, cfg)
 			for i := range int64(2) {
 				before := s.Hash()
-				if err := s.Apply(1, []Section{sec, sec}, i*testTTL); err != nil && s.Hash() != before {
+				if err := s.Apply(1, []keyedstate.Section{sec, sec}, i*testTTL); err != nil && s.Hash() != before {
 					t.Fatal("a refused flush changed something")
 				}
 				if reread(t, s).Hash() != s.Hash() {
 					t.Fatal("hash changed by a snapshot")
 				}
 			}
-			var v Values
+			var v keyedstate.Values
 			if err := s.Get(1, 0, state, group, sec.KeyLengths, keys, &v); err == nil && len(v.Found) != len(sec.KeyLengths) {
 				t.Fatal("rows are missing")
 			}
-			_, _, _, _ = s.Scan(1, 0, state, Cursor{KeyGroup: uint32(group), AfterKey: true, Key: keys}, 10, 100)
+			_, _, _, _ = s.Scan(1, 0, state, keyedstate.Cursor{KeyGroup: uint32(group), AfterKey: true, Key: keys}, 10, 100)
 		}
 	})
 }

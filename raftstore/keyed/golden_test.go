@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // TestCombine_Golden runs the operations of the file that every client can test
@@ -24,9 +25,9 @@ func TestCombine_Golden(t *testing.T) {
 		}
 	}
 	require.NoError(t, json.Unmarshal(text, &file))
-	kinds := map[string]Kind{"VALUE": KindValue, "REDUCING": KindValue, "LIST": KindList, "MAP": KindMap}
-	types := map[string]Type{"string": TypeOther, "int64": TypeInt64, "float64": TypeFloat64}
-	ops := map[string]Op{"PUT": OpPut, "ADD": OpAdd, "MIN": OpMin, "APPEND": OpAppend, "MAP_PUT": OpMapPut, "MAP_DELETE": OpMapDelete}
+	kinds := map[string]keyedstate.Kind{"VALUE": keyedstate.KindValue, "REDUCING": keyedstate.KindValue, "LIST": keyedstate.KindList, "MAP": keyedstate.KindMap}
+	types := map[string]keyedstate.Type{"string": keyedstate.TypeOther, "int64": keyedstate.TypeInt64, "float64": keyedstate.TypeFloat64}
+	ops := map[string]keyedstate.Op{"PUT": keyedstate.OpPut, "ADD": keyedstate.OpAdd, "MIN": keyedstate.OpMin, "APPEND": keyedstate.OpAppend, "MAP_PUT": keyedstate.OpMapPut, "MAP_DELETE": keyedstate.OpMapDelete}
 	bytes := func(s *string) []byte {
 		if s == nil {
 			return nil
@@ -39,7 +40,7 @@ func TestCombine_Golden(t *testing.T) {
 		t.Fatal("the file has no operations")
 	}
 	for _, c := range file.Operations {
-		cfg := StateConfig{Kind: kinds[c.Kind], Type: types[c.Type], TTLMs: c.TTLMs}
+		cfg := keyedstate.StateConfig{Kind: kinds[c.Kind], Type: types[c.Type], TTLMs: c.TTLMs}
 		if c.Old != nil {
 			require.NoError(t, cfg.CheckStored(bytes(c.Old)))
 		}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // TestHash_History: the way does not count, only where it leads.
@@ -29,12 +30,12 @@ func TestHash_History(t *testing.T) {
 	winding = reread(t, winding)
 	apply(t, winding, junk, section(stInt).put("gone", i64(1)))
 	for i := 500; i < 1000; i++ {
-		apply(t, winding, section(stBytes).op(OpDelete, fmt.Sprintf("key-%d", i), ""))
+		apply(t, winding, section(stBytes).op(keyedstate.OpDelete, fmt.Sprintf("key-%d", i), ""))
 	}
-	apply(t, winding, backward, section(stBytes).op(OpDelete, "gone", ""), section(stInt).op(OpDelete, "gone", ""))
+	apply(t, winding, backward, section(stBytes).op(keyedstate.OpDelete, "gone", ""), section(stInt).op(keyedstate.OpDelete, "gone", ""))
 	require.NoError(t, winding.Freeze(1, 2))
 	require.NoError(t, winding.DropVersion(1, 1))
-	apply(t, winding, section(stInt).op(OpAdd, "n", i64(1)).op(OpAdd, "n", i64(2)))
+	apply(t, winding, section(stInt).op(keyedstate.OpAdd, "n", i64(1)).op(keyedstate.OpAdd, "n", i64(2)))
 
 	if straight.Hash() != winding.Hash() || straight.Hash() != winding.Capture().Hash() || straight.Hash() != reread(t, straight).Hash() {
 		t.Error("equal contents, different hashes")
@@ -54,7 +55,7 @@ func TestHash_SwappedValues(t *testing.T) {
 }
 
 func TestHash_Differs(t *testing.T) {
-	cfg := func(edit func(*SpaceConfig)) func(*Store) {
+	cfg := func(edit func(*keyedstate.SpaceConfig)) func(*Store) {
 		return func(s *Store) {
 			c := testConfig()
 			edit(&c)
@@ -66,28 +67,28 @@ func TestHash_Differs(t *testing.T) {
 	for name, change := range map[string]func(*Store){
 		"nothing":           func(*Store) {},
 		"one byte changed":  func(s *Store) { apply(t, s, section(stBytes).put("a", "3")) },
-		"key deleted":       func(s *Store) { apply(t, s, section(stBytes).op(OpDelete, "b", "")) },
+		"key deleted":       func(s *Store) { apply(t, s, section(stBytes).op(keyedstate.OpDelete, "b", "")) },
 		"empty value added": func(s *Store) { apply(t, s, section(stBytes).put("e", "")) },
 		"values swapped":    func(s *Store) { apply(t, s, section(stBytes).put("a", "3").put("c", "2")) },
-		"key and value":     func(s *Store) { apply(t, s, section(stBytes).op(OpDelete, "a", "").put("2", "a")) },
+		"key and value":     func(s *Store) { apply(t, s, section(stBytes).op(keyedstate.OpDelete, "a", "").put("2", "a")) },
 		"other state":       func(s *Store) { apply(t, s, section(stInt).put("x", f64(1.5))) },
 		"frozen":            func(s *Store) { require.NoError(t, s.Freeze(1, 2)) },
 		"frozen as 3":       func(s *Store) { require.NoError(t, s.Freeze(1, 3)) },
 		"version dropped":   func(s *Store) { require.NoError(t, s.DropVersion(1, 1)) },
 		"restored":          func(s *Store) { require.NoError(t, s.Restore(1, 1)) },
 		"emptied":           func(s *Store) { require.NoError(t, s.Restore(1, 0)) },
-		"another space":     func(s *Store) { require.NoError(t, s.Create(2, SpaceConfig{NumGroups: 1})) },
+		"another space":     func(s *Store) { require.NoError(t, s.Create(2, keyedstate.SpaceConfig{NumGroups: 1})) },
 		"dropped":           func(s *Store) { s.Drop(1) },
-		"created anew":      cfg(func(*SpaceConfig) {}),
-		"key groups":        cfg(func(c *SpaceConfig) { c.End = 15 }),
-		"co-partitioned":    cfg(func(c *SpaceConfig) { c.CoPartitioned = true }),
-		"key limit":         cfg(func(c *SpaceConfig) { c.MaxKeyBytes = 65 }),
-		"state limit":       cfg(func(c *SpaceConfig) { c.States[2].MaxBytes = 1 }),
-		"state kind":        cfg(func(c *SpaceConfig) { c.States[0].Kind = KindMap }),
-		"state TTL":         cfg(func(c *SpaceConfig) { c.States[0].TTLMs = 1 }),
-		"expired returned":  cfg(func(c *SpaceConfig) { c.States[0].ReturnExpired = true }),
+		"created anew":      cfg(func(*keyedstate.SpaceConfig) {}),
+		"key groups":        cfg(func(c *keyedstate.SpaceConfig) { c.End = 15 }),
+		"co-partitioned":    cfg(func(c *keyedstate.SpaceConfig) { c.CoPartitioned = true }),
+		"key limit":         cfg(func(c *keyedstate.SpaceConfig) { c.MaxKeyBytes = 65 }),
+		"state limit":       cfg(func(c *keyedstate.SpaceConfig) { c.States[2].MaxBytes = 1 }),
+		"state kind":        cfg(func(c *keyedstate.SpaceConfig) { c.States[0].Kind = keyedstate.KindMap }),
+		"state TTL":         cfg(func(c *keyedstate.SpaceConfig) { c.States[0].TTLMs = 1 }),
+		"expired returned":  cfg(func(c *keyedstate.SpaceConfig) { c.States[0].ReturnExpired = true }),
 		"cleaned further":   func(s *Store) { s.spaces[1].clean.group = 1 },
-		"state type":        cfg(func(c *SpaceConfig) { c.States[0].Type = TypeInt64 }),
+		"state type":        cfg(func(c *keyedstate.SpaceConfig) { c.States[0].Type = keyedstate.TypeInt64 }),
 	} {
 		s := filled(t)
 		change(s)

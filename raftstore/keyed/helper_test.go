@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // States of the test spaces.
@@ -27,17 +28,17 @@ const (
 // testTTL is the TTL of the test states that have one, in ms.
 const testTTL = 100
 
-func testConfig() SpaceConfig {
-	return SpaceConfig{End: 16, NumGroups: 16, MaxKeyBytes: 64, MaxValueBytes: 256, States: []StateConfig{
-		{ID: stBytes, MaxBytes: 0}, {ID: stInt, Type: TypeInt64}, {ID: stFloat, Type: TypeFloat64},
-		{ID: stList, Kind: KindList}, {ID: stMap, Kind: KindMap}, {ID: stValueTTL, TTLMs: testTTL},
-		{ID: stListTTL, Kind: KindList, Type: TypeFloat64, TTLMs: testTTL}, {ID: stMapTTL, Kind: KindMap, TTLMs: testTTL},
-		{ID: stIntTTL, Type: TypeInt64, TTLMs: testTTL, ReturnExpired: true},
+func testConfig() keyedstate.SpaceConfig {
+	return keyedstate.SpaceConfig{End: 16, NumGroups: 16, MaxKeyBytes: 64, MaxValueBytes: 256, States: []keyedstate.StateConfig{
+		{ID: stBytes, MaxBytes: 0}, {ID: stInt, Type: keyedstate.TypeInt64}, {ID: stFloat, Type: keyedstate.TypeFloat64},
+		{ID: stList, Kind: keyedstate.KindList}, {ID: stMap, Kind: keyedstate.KindMap}, {ID: stValueTTL, TTLMs: testTTL},
+		{ID: stListTTL, Kind: keyedstate.KindList, Type: keyedstate.TypeFloat64, TTLMs: testTTL}, {ID: stMapTTL, Kind: keyedstate.KindMap, TTLMs: testTTL},
+		{ID: stIntTTL, Type: keyedstate.TypeInt64, TTLMs: testTTL, ReturnExpired: true},
 	}}
 }
 
 // newStore returns a store with one space, id 1.
-func newStore(t testing.TB, cfg SpaceConfig) *Store {
+func newStore(t testing.TB, cfg keyedstate.SpaceConfig) *Store {
 	t.Helper()
 	s := New()
 	require.NoError(t, s.Create(1, cfg))
@@ -71,13 +72,15 @@ func entriesOf(pairs ...string) string {
 }
 
 // changes is a section that a test writes op by op.
-type changes struct{ Section }
+type changes struct{ keyedstate.Section }
 
 // section starts a section of a by-hash space.
-func section(state uint32) *changes { return &changes{Section{StateID: state, KeyGroup: ByHash}} }
+func section(state uint32) *changes {
+	return &changes{keyedstate.Section{StateID: state, KeyGroup: keyedstate.ByHash}}
+}
 
 // op appends one operation.
-func (s *changes) op(op Op, key, value string) *changes {
+func (s *changes) op(op keyedstate.Op, key, value string) *changes {
 	s.Ops = append(s.Ops, op)
 	s.KeyLengths = append(s.KeyLengths, uint32(len(key)))
 	s.Keys = append(s.Keys, key...)
@@ -86,7 +89,7 @@ func (s *changes) op(op Op, key, value string) *changes {
 	return s
 }
 
-func (s *changes) put(key, value string) *changes { return s.op(OpPut, key, value) }
+func (s *changes) put(key, value string) *changes { return s.op(keyedstate.OpPut, key, value) }
 
 func apply(t testing.TB, s *Store, sections ...*changes) {
 	t.Helper()
@@ -94,7 +97,7 @@ func apply(t testing.TB, s *Store, sections ...*changes) {
 }
 
 func tryApply(s *Store, sections ...*changes) error {
-	var all []Section
+	var all []keyedstate.Section
 	for _, sec := range sections {
 		all = append(all, sec.Section)
 	}
@@ -104,8 +107,8 @@ func tryApply(s *Store, sections ...*changes) error {
 // get returns the value of one key of space 1.
 func get(t testing.TB, s *Store, version uint64, state uint32, key string) (string, bool) {
 	t.Helper()
-	var v Values
-	require.NoError(t, s.Get(1, version, state, ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
+	var v keyedstate.Values
+	require.NoError(t, s.Get(1, version, state, keyedstate.ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
 	return string(v.Values), v.Found[0] == 1
 }
 
@@ -113,7 +116,7 @@ func get(t testing.TB, s *Store, version uint64, state uint32, key string) (stri
 func contents(t testing.TB, s *Store, id, version uint64, state uint32, limit int) map[string]string {
 	t.Helper()
 	out := map[string]string{}
-	var at Cursor
+	var at keyedstate.Cursor
 	var lastGroup uint32
 	var lastKey []byte
 	for done := false; !done; {

@@ -11,11 +11,12 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // model is the oracle: Go maps, copied for every version.
 type model struct {
-	cfg      SpaceConfig
+	cfg      keyedstate.SpaceConfig
 	live     modelImage
 	versions map[uint64]modelImage
 	now      int64
@@ -34,7 +35,7 @@ func (im modelImage) clone() modelImage {
 }
 
 // stored returns what the state must show at now: without what is over.
-func (im modelImage) stored(cfg *StateConfig, now int64) map[string]string {
+func (im modelImage) stored(cfg *keyedstate.StateConfig, now int64) map[string]string {
 	out := map[string]string{}
 	for key, c := range im[cfg.ID] {
 		if live := c.live(cfg, now); live.found {
@@ -51,7 +52,7 @@ func bytesOf(m map[string]string) (n int64) {
 	return n
 }
 
-func emptyImage(cfg SpaceConfig) modelImage {
+func emptyImage(cfg keyedstate.SpaceConfig) modelImage {
 	im := modelImage{}
 	for _, s := range cfg.States {
 		im[s.ID] = map[string]cell{}
@@ -61,7 +62,7 @@ func emptyImage(cfg SpaceConfig) modelImage {
 
 // modelSection is a section as the model sees it.
 type modelSection struct {
-	cfg  *StateConfig
+	cfg  *keyedstate.StateConfig
 	keys []string
 	ops  []operand
 }
@@ -88,33 +89,33 @@ func (m *model) apply(sections []modelSection) error {
 			}
 			next[ms.cfg.ID][ms.keys[i]] = c
 			if len(c.encode(ms.cfg)) > int(m.cfg.MaxValueBytes) {
-				return ErrValueTooLarge
+				return keyedstate.ErrValueTooLarge
 			}
 		}
 	}
 	for i := range m.cfg.States {
 		s := &m.cfg.States[i]
 		if touched[s.ID] && s.MaxBytes > 0 && bytesOf(next.stored(s, m.now)) > s.MaxBytes {
-			return ErrStateTooLarge
+			return keyedstate.ErrStateTooLarge
 		}
 	}
 	m.live = next
 	return nil
 }
 
-func modelOp(state map[string]string, op Op, float bool, key, value string) {
+func modelOp(state map[string]string, op keyedstate.Op, float bool, key, value string) {
 	old, ok := state[key]
 	switch {
-	case op == OpDelete:
+	case op == keyedstate.OpDelete:
 		delete(state, key)
-	case op == OpPut || !ok:
+	case op == keyedstate.OpPut || !ok:
 		state[key] = value
 	case float:
 		a, b := toF64(old), toF64(value)
-		state[key] = f64(map[Op]float64{OpAdd: a + b, OpMin: math.Min(a, b), OpMax: math.Max(a, b)}[op])
+		state[key] = f64(map[keyedstate.Op]float64{keyedstate.OpAdd: a + b, keyedstate.OpMin: math.Min(a, b), keyedstate.OpMax: math.Max(a, b)}[op])
 	default:
 		a, b := toI64(old), toI64(value)
-		state[key] = i64(map[Op]int64{OpAdd: a + b, OpMin: min(a, b), OpMax: max(a, b)}[op])
+		state[key] = i64(map[keyedstate.Op]int64{keyedstate.OpAdd: a + b, keyedstate.OpMin: min(a, b), keyedstate.OpMax: max(a, b)}[op])
 	}
 }
 
@@ -129,10 +130,10 @@ func (m *model) drawSection(t *rapid.T) modelSection {
 			string(rune('a'+rapid.IntRange(0, 25).Draw(t, "key")))
 		ms.keys = append(ms.keys, key)
 		o := drawOperand(t, ms.cfg)
-		if ms.cfg.Kind == KindValue && ms.cfg.Type == TypeOther {
+		if ms.cfg.Kind == keyedstate.KindValue && ms.cfg.Type == keyedstate.TypeOther {
 			o.value = string(rapid.SliceOfN(rapid.Byte(), 0, 200).Draw(t, "value"))
 		}
-		if o.op == OpDelete {
+		if o.op == keyedstate.OpDelete {
 			o.value = ""
 		}
 		ms.ops = append(ms.ops, o)
@@ -159,8 +160,8 @@ func (m *model) compare(t *rapid.T, tb testing.TB, s *Store) {
 				t.Fatalf("version %d, state %d: got %q, want %q", version, st.ID, got, want)
 			}
 			for key := range all {
-				v := Values{NowMs: m.now}
-				require.NoError(tb, s.Get(1, version, st.ID, ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
+				v := keyedstate.Values{NowMs: m.now}
+				require.NoError(tb, s.Get(1, version, st.ID, keyedstate.ByHash, []uint32{uint32(len(key))}, []byte(key), &v))
 				w, found := want[key]
 				if st.ReturnExpired {
 					w, found = all[key], true
@@ -237,7 +238,7 @@ func (m *model) step(rt *rapid.T, t *testing.T, s *Store) {
 }
 
 func (m *model) flush(rt *rapid.T, t *testing.T, s *Store) {
-	var sections []Section
+	var sections []keyedstate.Section
 	var want []modelSection
 	for range rapid.IntRange(0, 3).Draw(rt, "sections") {
 		want = append(want, m.drawSection(rt))

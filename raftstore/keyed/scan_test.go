@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // TestScan_UnderWrites: every key that exists throughout appears exactly
@@ -25,7 +26,7 @@ func TestScan_UnderWrites(t *testing.T) {
 		}
 		apply(t, s, stable, coming)
 		seen := map[string]int{}
-		var at Cursor
+		var at keyedstate.Cursor
 		for done := false; !done; {
 			limit := rapid.IntRange(1, 40).Draw(rt, "limit")
 			maxBytes := rapid.IntRange(1, 200).Draw(rt, "bytes")
@@ -43,7 +44,7 @@ func TestScan_UnderWrites(t *testing.T) {
 			churn := section(stBytes)
 			for range rapid.IntRange(0, 20).Draw(rt, "writes") {
 				key := fmt.Sprintf("c%d", rapid.IntRange(0, 60).Draw(rt, "key"))
-				churn.op(rapid.SampledFrom([]Op{OpPut, OpDelete}).Draw(rt, "op"), key, "")
+				churn.op(rapid.SampledFrom([]keyedstate.Op{keyedstate.OpPut, keyedstate.OpDelete}).Draw(rt, "op"), key, "")
 			}
 			apply(t, s, churn)
 		}
@@ -64,21 +65,21 @@ func TestScan_Bounds(t *testing.T) {
 	s := newStore(t, testConfig())
 	apply(t, s, section(stBytes).put("", "empty key").put("a", ""))
 	for _, c := range [][2]int{{0, 1}, {1, 0}, {-1, 1}} {
-		if _, _, _, err := s.Scan(1, 0, stBytes, Cursor{}, c[0], c[1]); !errors.Is(err, ErrMalformed) {
+		if _, _, _, err := s.Scan(1, 0, stBytes, keyedstate.Cursor{}, c[0], c[1]); !errors.Is(err, keyedstate.ErrMalformed) {
 			t.Errorf("%v: %v", c, err)
 		}
 	}
-	page, next, done, err := s.Scan(1, 0, stBytes, Cursor{KeyGroup: 99}, 10, 10)
+	page, next, done, err := s.Scan(1, 0, stBytes, keyedstate.Cursor{KeyGroup: 99}, 10, 10)
 	if err != nil || !done || len(page.KeyLengths) != 0 || next.KeyGroup != 99 && next.KeyGroup != 16 {
 		t.Error("a cursor beyond the end", page, next, done, err)
 	}
 	// The empty key is after the start of its group and before every other.
-	g := KeyGroup(nil, 16)
-	page, _, _, _ = s.Scan(1, 0, stBytes, Cursor{KeyGroup: g, AfterKey: true}, 10, 1000)
+	g := keyedstate.KeyGroup(nil, 16)
+	page, _, _, _ = s.Scan(1, 0, stBytes, keyedstate.Cursor{KeyGroup: g, AfterKey: true}, 10, 1000)
 	if strings.Contains(string(page.Values), "empty key") {
 		t.Error("the cursor's key is in the page")
 	}
-	page, _, _, _ = s.Scan(1, 0, stBytes, Cursor{KeyGroup: g}, 1, 1)
+	page, _, _, _ = s.Scan(1, 0, stBytes, keyedstate.Cursor{KeyGroup: g}, 1, 1)
 	if string(page.Values) != "empty key" {
 		t.Errorf("page %v", page)
 	}

@@ -12,22 +12,23 @@ import (
 	"testing/iotest"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 // snapshotSample returns a store with everything that a snapshot can hold.
 func snapshotSample(t testing.TB) *Store {
 	s := filled(t)
 	require.NoError(t, s.Freeze(1, 5))
-	apply(t, s, section(stBytes).op(OpDelete, "c", ""))
-	require.NoError(t, s.Apply(1, []Section{
-		section(stList).op(OpAppend, "l", elementsOf("a", "")).Section, section(stMap).op(OpMapPut, "m", entriesOf("k", "1", "l", "2")).Section,
-		section(stValueTTL).put("v", "x").Section, section(stListTTL).op(OpAppend, "l", elementsOf(f64(1))).Section,
-		section(stMapTTL).op(OpMapPut, "m", entriesOf("k", "1")).Section, section(stIntTTL).op(OpAdd, "n", i64(3)).Section,
+	apply(t, s, section(stBytes).op(keyedstate.OpDelete, "c", ""))
+	require.NoError(t, s.Apply(1, []keyedstate.Section{
+		section(stList).op(keyedstate.OpAppend, "l", elementsOf("a", "")).Section, section(stMap).op(keyedstate.OpMapPut, "m", entriesOf("k", "1", "l", "2")).Section,
+		section(stValueTTL).put("v", "x").Section, section(stListTTL).op(keyedstate.OpAppend, "l", elementsOf(f64(1))).Section,
+		section(stMapTTL).op(keyedstate.OpMapPut, "m", entriesOf("k", "1")).Section, section(stIntTTL).op(keyedstate.OpAdd, "n", i64(3)).Section,
 	}, 1000))
-	require.NoError(t, s.Create(3, SpaceConfig{NumGroups: 4, Start: 2, End: 4, CoPartitioned: true, States: []StateConfig{{ID: 1}}}))
-	require.NoError(t, s.Apply(3, []Section{{StateID: 1, KeyGroup: 2, Ops: []byte{OpPut}, KeyLengths: []uint32{1},
+	require.NoError(t, s.Create(3, keyedstate.SpaceConfig{NumGroups: 4, Start: 2, End: 4, CoPartitioned: true, States: []keyedstate.StateConfig{{ID: 1}}}))
+	require.NoError(t, s.Apply(3, []keyedstate.Section{{StateID: 1, KeyGroup: 2, Ops: []byte{keyedstate.OpPut}, KeyLengths: []uint32{1},
 		Keys: []byte("k"), ValueLengths: []uint32{5}, Values: []byte("value")}}, 0))
-	require.NoError(t, s.Create(2, SpaceConfig{NumGroups: 1}))
+	require.NoError(t, s.Create(2, keyedstate.SpaceConfig{NumGroups: 1}))
 	return s
 }
 
@@ -141,7 +142,7 @@ func TestSnapshot_FlippedBit(t *testing.T) {
 func TestSnapshot_Invalid(t *testing.T) {
 	space := func(id uint64) func(*recordWriter) {
 		return func(w *recordWriter) {
-			cfg, _ := SpaceConfig{NumGroups: 16, End: 16, States: []StateConfig{{ID: 1, Type: TypeInt64}, {ID: 2}}}.Normalize()
+			cfg, _ := keyedstate.SpaceConfig{NumGroups: 16, End: 16, States: []keyedstate.StateConfig{{ID: 1, Type: keyedstate.TypeInt64}, {ID: 2}}}.Normalize()
 			(&viewSpace{id: id, cfg: cfg}).writeConfig(w)
 		}
 	}
@@ -155,7 +156,7 @@ func TestSnapshot_Invalid(t *testing.T) {
 		}
 	}
 	live := rec(recordImage, 0, 0)
-	g := KeyGroup([]byte("abcd"), 16)
+	g := keyedstate.KeyGroup([]byte("abcd"), 16)
 	const abcd = 'a' | 'b'<<8 | 'c'<<16 | 'd'<<24
 	table := rec(recordTable, 2, g, 1, 0, 4, 0)
 	entry := rec(recordEntries, 4, 0, abcd)
@@ -176,7 +177,7 @@ func TestSnapshot_Invalid(t *testing.T) {
 		"short space record":  {rec(recordSpace, 1, 0, 0)},
 		"many states":         {rec(recordSpace, 1, 0, 0, 1, 1, 0x01000000, 0x01000000, 0xffff0000, 0xffffffff)},
 		"cleaning nowhere": {func(w *recordWriter) {
-			cfg, _ := SpaceConfig{NumGroups: 16, End: 16, States: []StateConfig{{ID: 1}}}.Normalize()
+			cfg, _ := keyedstate.SpaceConfig{NumGroups: 16, End: 16, States: []keyedstate.StateConfig{{ID: 1}}}.Normalize()
 			(&viewSpace{id: 1, cfg: cfg, clean: cleaner{state: 1}}).writeConfig(w)
 		}, live},
 		"table of no image":   {space(1), table, entry},
@@ -203,8 +204,8 @@ func TestSnapshot_Invalid(t *testing.T) {
 		}
 	}
 	// A state 3 with an empty list, and one 3 whose value has no time.
-	for name, st := range map[string]StateConfig{"empty list": {ID: 3, Kind: KindList}, "no time": {ID: 3, TTLMs: 1}} {
-		cfg, _ := SpaceConfig{NumGroups: 16, End: 16, States: []StateConfig{st}}.Normalize()
+	for name, st := range map[string]keyedstate.StateConfig{"empty list": {ID: 3, Kind: keyedstate.KindList}, "no time": {ID: 3, TTLMs: 1}} {
+		cfg, _ := keyedstate.SpaceConfig{NumGroups: 16, End: 16, States: []keyedstate.StateConfig{st}}.Normalize()
 		b := forged(func(w *recordWriter) { (&viewSpace{id: 1, cfg: cfg}).writeConfig(w) }, live, rec(recordTable, 3, g, 1, 0, 4, 0), entry)
 		if _, err := Read(bytes.NewReader(b)); !errors.Is(err, ErrCorruptSnapshot) {
 			t.Errorf("%s: %v", name, err)

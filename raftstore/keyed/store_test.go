@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	"github.com/holdfast-io/holdfast/keyedstate"
 )
 
 func TestCreate_Errors(t *testing.T) {
@@ -13,21 +14,23 @@ func TestCreate_Errors(t *testing.T) {
 	if err := s.Create(1, testConfig()); !errors.Is(err, ErrSpaceExists) {
 		t.Error(err)
 	}
-	for name, edit := range map[string]func(*SpaceConfig){
-		"no groups":        func(c *SpaceConfig) { c.NumGroups, c.End = 0, 0 },
-		"many groups":      func(c *SpaceConfig) { c.NumGroups = MaxNumGroups + 1 },
-		"end beyond":       func(c *SpaceConfig) { c.End = 17 },
-		"start beyond":     func(c *SpaceConfig) { c.Start, c.End = 3, 2 },
-		"state twice":      func(c *SpaceConfig) { c.States = append(c.States, StateConfig{ID: stInt}) },
-		"unknown type":     func(c *SpaceConfig) { c.States[0].Type = 3 },
-		"negative limit":   func(c *SpaceConfig) { c.States[0].MaxBytes = -1 },
-		"huge keys":        func(c *SpaceConfig) { c.MaxKeyBytes = 1 << 30 },
-		"huge values":      func(c *SpaceConfig) { c.MaxValueBytes = 1 << 30 },
-		"many directories": func(c *SpaceConfig) { c.NumGroups, c.End, c.States = 1<<15, 1<<15, make([]StateConfig, 33) },
+	for name, edit := range map[string]func(*keyedstate.SpaceConfig){
+		"no groups":      func(c *keyedstate.SpaceConfig) { c.NumGroups, c.End = 0, 0 },
+		"many groups":    func(c *keyedstate.SpaceConfig) { c.NumGroups = keyedstate.MaxNumGroups + 1 },
+		"end beyond":     func(c *keyedstate.SpaceConfig) { c.End = 17 },
+		"start beyond":   func(c *keyedstate.SpaceConfig) { c.Start, c.End = 3, 2 },
+		"state twice":    func(c *keyedstate.SpaceConfig) { c.States = append(c.States, keyedstate.StateConfig{ID: stInt}) },
+		"unknown type":   func(c *keyedstate.SpaceConfig) { c.States[0].Type = 3 },
+		"negative limit": func(c *keyedstate.SpaceConfig) { c.States[0].MaxBytes = -1 },
+		"huge keys":      func(c *keyedstate.SpaceConfig) { c.MaxKeyBytes = 1 << 30 },
+		"huge values":    func(c *keyedstate.SpaceConfig) { c.MaxValueBytes = 1 << 30 },
+		"many directories": func(c *keyedstate.SpaceConfig) {
+			c.NumGroups, c.End, c.States = 1<<15, 1<<15, make([]keyedstate.StateConfig, 33)
+		},
 	} {
 		cfg := testConfig()
 		edit(&cfg)
-		if err := s.Create(2, cfg); !errors.Is(err, ErrMalformed) || s.Has(2) {
+		if err := s.Create(2, cfg); !errors.Is(err, keyedstate.ErrMalformed) || s.Has(2) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -45,25 +48,25 @@ func TestCreate_KeepsNoCallerMemory(t *testing.T) {
 
 func TestStore_UnknownIDs(t *testing.T) {
 	s := newStore(t, testConfig())
-	var v Values
+	var v keyedstate.Values
 	_, _, bytesErr := s.Bytes(2, stInt)
-	_, _, _, scanErr := s.Scan(2, 0, stInt, Cursor{}, 1, 1)
+	_, _, _, scanErr := s.Scan(2, 0, stInt, keyedstate.Cursor{}, 1, 1)
 	_, frozenErr := s.Frozen(2, 1)
 	_, versionsErr := s.Versions(2)
 	for i, err := range []error{s.Freeze(2, 1), s.Restore(2, 0), s.DropVersion(2, 1),
-		s.Get(2, 0, stInt, ByHash, nil, nil, &v), bytesErr, scanErr, frozenErr, versionsErr} {
+		s.Get(2, 0, stInt, keyedstate.ByHash, nil, nil, &v), bytesErr, scanErr, frozenErr, versionsErr} {
 		if !errors.Is(err, ErrUnknownSpace) {
 			t.Errorf("call %d: %v", i, err)
 		}
 	}
-	_, _, _, scanErr = s.Scan(1, 5, stInt, Cursor{}, 1, 1)
+	_, _, _, scanErr = s.Scan(1, 5, stInt, keyedstate.Cursor{}, 1, 1)
 	_, frozenErr = s.Frozen(1, 0)
-	for i, err := range []error{s.Get(1, 5, stInt, ByHash, nil, nil, &v), s.Restore(1, 5), scanErr, frozenErr} {
+	for i, err := range []error{s.Get(1, 5, stInt, keyedstate.ByHash, nil, nil, &v), s.Restore(1, 5), scanErr, frozenErr} {
 		if !errors.Is(err, ErrUnknownVersion) {
 			t.Errorf("call %d: %v", i, err)
 		}
 	}
-	if _, _, err := s.Bytes(1, 99); !errors.Is(err, ErrUnknownState) {
+	if _, _, err := s.Bytes(1, 99); !errors.Is(err, keyedstate.ErrUnknownState) {
 		t.Error(err)
 	}
 	s.Drop(2)
@@ -85,7 +88,7 @@ func TestVersion_FreezeRestoreDrop(t *testing.T) {
 		apply(t, s, section(stBytes).put("k", string(rune('0'+v))))
 		require.NoError(t, s.Freeze(1, v*10))
 	}
-	apply(t, s, section(stBytes).op(OpDelete, "k", ""))
+	apply(t, s, section(stBytes).op(keyedstate.OpDelete, "k", ""))
 	check(0, "")
 	check(20, "2")
 	require.NoError(t, s.Restore(1, 20))
@@ -106,7 +109,7 @@ func TestVersion_FreezeRestoreDrop(t *testing.T) {
 	if err := s.Freeze(1, 30); !errors.Is(err, ErrVersionExists) {
 		t.Error(err)
 	}
-	if err := s.Freeze(1, 0); !errors.Is(err, ErrMalformed) {
+	if err := s.Freeze(1, 0); !errors.Is(err, keyedstate.ErrMalformed) {
 		t.Error(err)
 	}
 }
@@ -124,7 +127,7 @@ func TestVersion_ClonesOnce(t *testing.T) {
 	}
 	before := find()
 	view := s.Capture()
-	apply(t, s, section(stBytes).op(OpDelete, "absent", ""))
+	apply(t, s, section(stBytes).op(keyedstate.OpDelete, "absent", ""))
 	if find() != before {
 		t.Error("cloned for a delete of nothing")
 	}
@@ -137,8 +140,8 @@ func TestVersion_ClonesOnce(t *testing.T) {
 	f, err := view.Frozen(1, 0)
 	require.NoError(t, err)
 	view.Release()
-	var v Values
-	require.NoError(t, f.Get(stBytes, ByHash, []uint32{1}, []byte("k"), &v))
+	var v keyedstate.Values
+	require.NoError(t, f.Get(stBytes, keyedstate.ByHash, []uint32{1}, []byte("k"), &v))
 	if string(v.Values) != "1" {
 		t.Errorf("captured value %q", v.Values)
 	}
@@ -147,16 +150,16 @@ func TestVersion_ClonesOnce(t *testing.T) {
 func TestGet_MaxBytes(t *testing.T) {
 	s := newStore(t, testConfig())
 	apply(t, s, section(stBytes).put("a", "12345").put("b", "12345").put("c", "12345").put("d", ""))
-	v := Values{MaxBytes: 10}
+	v := keyedstate.Values{MaxBytes: 10}
 	lengths, keys := []uint32{1, 1, 1, 1, 1}, []byte("axbcd")
-	require.NoError(t, s.Get(1, 0, stBytes, ByHash, lengths, keys, &v))
+	require.NoError(t, s.Get(1, 0, stBytes, keyedstate.ByHash, lengths, keys, &v))
 	if string(v.Found) != "\x01\x00\x01" || string(v.Values) != "1234512345" {
 		t.Fatalf("first page %q %q", v.Found, v.Values)
 	}
 	n := len(v.Found)
 	v.Reset()
 	v.MaxBytes = 1 // the first value is given whatever its size
-	require.NoError(t, s.Get(1, 0, stBytes, ByHash, lengths[n:], keys[n:], &v))
+	require.NoError(t, s.Get(1, 0, stBytes, keyedstate.ByHash, lengths[n:], keys[n:], &v))
 	if string(v.Found) != "\x01" || !slices.Equal(v.ValueLengths, []uint32{5}) {
 		t.Fatalf("second page %q %v", v.Found, v.ValueLengths)
 	}
@@ -164,16 +167,16 @@ func TestGet_MaxBytes(t *testing.T) {
 
 func TestGet_Malformed(t *testing.T) {
 	s := newStore(t, testConfig())
-	var v Values
+	var v keyedstate.Values
 	for i, c := range []struct {
 		lengths []uint32
 		keys    string
 		want    error
 	}{
-		{[]uint32{2}, "a", ErrMalformed}, {[]uint32{1}, "ab", ErrMalformed}, {nil, "a", ErrMalformed},
-		{[]uint32{65}, "a", ErrKeyTooLarge}, {nil, "", nil}, {[]uint32{0}, "", nil},
+		{[]uint32{2}, "a", keyedstate.ErrMalformed}, {[]uint32{1}, "ab", keyedstate.ErrMalformed}, {nil, "a", keyedstate.ErrMalformed},
+		{[]uint32{65}, "a", keyedstate.ErrKeyTooLarge}, {nil, "", nil}, {[]uint32{0}, "", nil},
 	} {
-		if err := s.Get(1, 0, stBytes, ByHash, c.lengths, []byte(c.keys), &v); !errors.Is(err, c.want) {
+		if err := s.Get(1, 0, stBytes, keyedstate.ByHash, c.lengths, []byte(c.keys), &v); !errors.Is(err, c.want) {
 			t.Errorf("case %d: %v", i, err)
 		}
 	}
