@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
@@ -60,7 +59,7 @@ type QueryEntry[K Key, V any] struct {
 
 // ValueDescriptor is a [ValueStateDescriptor], a [ReducingStateDescriptor], or an [AggregatingStateDescriptor] with accumulators of type T.
 type ValueDescriptor[T any] interface {
-	Stored() (stored.State[T], error)
+	Stored() (statecodec.State[T], error)
 }
 
 // QueryValue returns a query for a state with one value for each key. The parameter `operator` is the uid of the operator that
@@ -104,7 +103,7 @@ type MapEntry[K Key, V any] struct {
 // MapQuery is a [StateQuery] that can also read single entries of maps.
 type MapQuery[K, MK Key, V any] struct {
 	StateQuery[K, []MapEntry[MK, V]]
-	codecs stored.MapState[MK, V]
+	codecs statecodec.MapState[MK, V]
 }
 
 // QueryMap is like [QueryValue] for a map state.

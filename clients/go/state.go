@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
@@ -50,7 +49,7 @@ func (d ValueStateDescriptor[T]) spec() state.Spec[T] {
 }
 
 // Migration converts stored values from an older version of a state's type to T. Create one with [MigrateFrom].
-type Migration[T any] = stored.Migration[T]
+type Migration[T any] = statecodec.Migration[T]
 
 // MigrateFrom returns a migration for values that were stored with the given TypeVersion, when the state's type was Old. A state
 // without a TypeVersion has version 0.

@@ -1,7 +1,6 @@
 package holdfast
 
 import (
-	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/state"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/stateschema"
@@ -10,58 +9,58 @@ import (
 
 // The Stored methods tell package savepoint how a state is encoded.
 
-func storedState[T any](s state.Spec[T], kind holdfastv1.StateKind, keyType string) (stored.State[T], error) {
+func storedState[T any](s state.Spec[T], kind holdfastv1.StateKind, keyType string) (statecodec.State[T], error) {
 	d, values, err := state.Describe(s, kind, keyType)
-	return stored.State[T]{Descriptor: d, Values: values}, err
+	return statecodec.State[T]{Descriptor: d, Values: values}, err
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d ValueStateDescriptor[T]) Stored() (stored.State[T], error) {
+func (d ValueStateDescriptor[T]) Stored() (statecodec.State[T], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_VALUE, "")
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d ListStateDescriptor[T]) Stored() (stored.State[T], error) {
+func (d ListStateDescriptor[T]) Stored() (statecodec.State[T], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_LIST, "")
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d ReducingStateDescriptor[T]) Stored() (stored.State[T], error) {
+func (d ReducingStateDescriptor[T]) Stored() (statecodec.State[T], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_REDUCING, "")
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d AggregatingStateDescriptor[IN, ACC, OUT]) Stored() (stored.State[ACC], error) {
+func (d AggregatingStateDescriptor[IN, ACC, OUT]) Stored() (statecodec.State[ACC], error) {
 	return storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_AGGREGATING, "")
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d MapStateDescriptor[K, V]) Stored() (stored.MapState[K, V], error) {
+func (d MapStateDescriptor[K, V]) Stored() (statecodec.MapState[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {
-		return stored.MapState[K, V]{}, err
+		return statecodec.MapState[K, V]{}, err
 	}
 	s, err := storedState(d.spec(), holdfastv1.StateKind_STATE_KIND_MAP, keys.Name)
-	return stored.MapState[K, V]{State: s, Keys: keys}, err
+	return statecodec.MapState[K, V]{State: s, Keys: keys}, err
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d OperatorListStateDescriptor[T]) Stored() (stored.OperatorState[T], error) {
+func (d OperatorListStateDescriptor[T]) Stored() (statecodec.OperatorState[T], error) {
 	c, err := statecodec.Versioned(d.TypeVersion, d.Migrations)
-	return stored.OperatorState[T]{
+	return statecodec.OperatorState[T]{
 		Descriptor: &holdfastv1.OperatorStateDescriptor{Name: d.Name, Type: c.Name, TypeVersion: d.TypeVersion, Migrates: c.Migrates, Schema: c.Schema},
 		Values:     c,
 	}, err
 }
 
 // Stored describes the state's encoding for package savepoint. Programs do not call it.
-func (d BroadcastStateDescriptor[K, V]) Stored() (stored.BroadcastState[K, V], error) {
+func (d BroadcastStateDescriptor[K, V]) Stored() (statecodec.BroadcastState[K, V], error) {
 	keys, err := statecodec.New[K]()
 	if err != nil {
-		return stored.BroadcastState[K, V]{}, err
+		return statecodec.BroadcastState[K, V]{}, err
 	}
 	values, err := statecodec.Versioned(d.TypeVersion, d.Migrations)
-	return stored.BroadcastState[K, V]{Keys: keys, OperatorState: stored.OperatorState[V]{
+	return statecodec.BroadcastState[K, V]{Keys: keys, OperatorState: statecodec.OperatorState[V]{
 		Descriptor: &holdfastv1.OperatorStateDescriptor{
 			Name: d.Name, Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_BROADCAST,
 			Type: values.Name, MapKeyType: keys.Name, TypeVersion: d.TypeVersion, Migrates: values.Migrates,

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/grpc"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
@@ -75,7 +74,7 @@ func (s *Savepoint) Close() error { return s.conn.Close() }
 // State is a descriptor of a state that keeps values or lists: ValueStateDescriptor, ListStateDescriptor,
 // ReducingStateDescriptor, or AggregatingStateDescriptor, whose values are the accumulators.
 type State[T any] interface {
-	Stored() (stored.State[T], error)
+	Stored() (statecodec.State[T], error)
 }
 
 // Entry is the value of a key, or one element of the key's list.

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
-	stored "github.com/holdfast-io/holdfast/clients/go/internal/statecodec"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -134,7 +133,7 @@ func (d *Draft) Close() error {
 type Writer[K holdfast.Key, T any] struct {
 	batch
 	keys  keys[K]
-	state stored.State[T]
+	state statecodec.State[T]
 }
 
 // Write returns a writer for the state that d declares in an operator. The written state replaces any existing state of the same
@@ -188,7 +187,7 @@ type MapWriter[K, MK holdfast.Key, V any] struct {
 	batch
 	keys    keys[K]
 	mapKeys keys[MK]
-	state   stored.MapState[MK, V]
+	state   statecodec.MapState[MK, V]
 }
 
 // WriteMap is like [Write] for a map state.
