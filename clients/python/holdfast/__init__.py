@@ -64,9 +64,6 @@ from .version import __version__ as __version__
 from .watermarks import TimestampAssigner, WatermarkStrategy
 from .windowedstream import WindowedStream, windowed
 from .windowfunctions import ProcessAllWindowFunction, ProcessWindowFunction
-from . import _aliases
-
-_aliases.install()
 
 __all__ = [
     "ABSENT", "Absent", "AggregateFunction", "AggregatingState", "AggregatingStateDescriptor", "Attached", "AttachedOperator",

@@ -35,8 +35,8 @@ class StateDescriptor:
     """Declares a state. The operator identifies the state by `name`, which must be unique within the operator.
 
     `type` is int (64 bits), float, str, bytes, bool, a class of protobuf messages, or any other type whose values can be kept: a
-    dataclass, a model of pydantic, `dict[int, list[Decimal]]` and so on (docs/guides/state.md). If the type is dict or list, or is
-    omitted, each value keeps the type that it was stored with.
+    dataclass, a model of pydantic, `dict[int, list[Decimal]]` and so on (docs/guides/state.md). If the type is dict or list, or
+    is omitted, each value keeps the type that it was stored with.
 
     When the type changes, `renamed` maps the current names of fields and classes to their former names. `type_version` is the
     program's own version number of the type, and `migrate` converts older values to the current type. The parameter of `migrate`

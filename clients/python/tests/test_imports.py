@@ -1,12 +1,9 @@
-"""Imports point one way, and every import path of a release keeps working."""
+"""Imports point one way, and stored data finds the classes that have moved."""
 
 import ast
 import graphlib
 import importlib.util
 import pickle
-import subprocess
-import sys
-import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,9 +11,9 @@ import pytest
 
 import holdfast as hf
 from holdfast.engine.chain.timerkeys import type_name, type_of
+from holdfast.engine.edgecodec.crossing import Pickled
 
 CLIENT = Path(__file__).resolve().parent.parent
-WHEELS = CLIENT.parent.parent / "compat/programs/python"
 MODULES = {".".join(path.relative_to(CLIENT).with_suffix("").parts): path for path in (CLIENT / "holdfast").rglob("*.py")}
 
 
@@ -49,17 +46,8 @@ def test_imports_form_no_circle() -> None:
     packages.prepare()
 
 
-def test_every_released_module_can_be_imported() -> None:
-    files = {Path(name) for wheel in WHEELS.glob("*.whl") for name in zipfile.ZipFile(wheel).namelist()}
-    names = sorted(file.stem for file in files if file.match("holdfast/[a-z]*.py"))
-    assert len(names) > 100
-    lines = ["from holdfast.kafka import KafkaSource"]  # before the package itself is loaded
-    lines += [f"import holdfast.{name}; from holdfast import {name}; assert holdfast.{name} is {name}" for name in names]
-    subprocess.run([sys.executable, "-c", "\n".join(lines)], cwd=CLIENT, check=True)
-
-
 @pytest.mark.parametrize("path", [
-    "changes:Change", "changes:Delete", "ranking:Ranked", "sinks:ProducerRecord", "timewindows:TimeWindow", "errors:JobError",
+    "changes:Change", "changes:Delete", "ranking:Ranked", "timewindows:TimeWindow", "errors:JobError",
 ])
 def test_classes_of_values_keep_their_stored_paths(path: str) -> None:
     kind = type_of(f"holdfast.{path}")
@@ -67,5 +55,8 @@ def test_classes_of_values_keep_their_stored_paths(path: str) -> None:
     assert pickle.loads(pickle.dumps(kind)) is getattr(hf, kind.__name__)
 
 
-def test_a_pickle_finds_a_class_that_has_moved() -> None:
-    assert pickle.loads(b"choldfast.cursorsource\nPage\n.") is hf.Page
+@pytest.mark.parametrize("module, name", [("sinks", "ProducerRecord"), ("cursorsource", "Page"), ("committed", "Committed")])
+def test_stored_data_finds_a_class_that_has_moved(module: str, name: str) -> None:
+    stored = f"\x80\x05choldfast.{module}\n{name}\n.".encode("latin-1")
+    assert Pickled("origin").give_all([stored]) == [getattr(hf, name)]
+    assert type_of(f"holdfast.{module}:{name}") is getattr(hf, name)

@@ -63,7 +63,7 @@ def test_an_installed_program_counts_as_its_own(tmp_path):
     packages = tmp_path / "packages"
     for package in ("app", "library"):
         (packages / package).mkdir(parents=True)
-    (packages / "app/__init__.py").write_text("import library\nfrom holdfast import release\ndef main():\n    print(release.program_release())\n")
+    (packages / "app/__init__.py").write_text("import library\nfrom holdfast.engine.job import release\ndef main():\n    print(release.program_release())\n")
     start = f"import site, sys; site.getsitepackages = lambda: [{str(packages)!r}]; sys.path.insert(0, {str(packages)!r}); import app; app.main()"
 
     def release(app, library):

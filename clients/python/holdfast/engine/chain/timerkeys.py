@@ -9,6 +9,7 @@ from functools import reduce
 from typing import Any, NamedTuple
 
 from holdfast.engine.statecodec.codec import SCALARS
+from holdfast.engine.statecodec.storedclasses import module_of
 from holdfast.errors import StateError
 
 MAGIC = b"\xff\xfeHFT\xcb\x2e\x91"
@@ -87,6 +88,6 @@ def type_of(name: str) -> type:
         return scalar
     module, _, path = name.partition(":")
     try:
-        return reduce(getattr, path.split("."), importlib.import_module(module))  # type: ignore[arg-type,return-value]
+        return reduce(getattr, path.split("."), importlib.import_module(module_of(module)))  # type: ignore[arg-type,return-value]
     except (ImportError, AttributeError) as error:
         raise StateError(f"a timer has a key of the type {path} of {module}, which does not exist any more: {error}") from None

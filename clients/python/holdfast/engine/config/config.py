@@ -1,5 +1,5 @@
-"""Job settings from a file and from the environment. A setting applies unless the program overrides it (docs/reference/configuration.md).
-"""
+"""Job settings from a file and from the environment. A setting applies unless the program overrides it
+(docs/reference/configuration.md)."""
 
 from __future__ import annotations
 

@@ -24,6 +24,7 @@ from holdfast.engine.records.stamps import Withdrawal
 from holdfast.engine.statecodec.codec import LENGTH, Codec, codec_of, split
 from holdfast.engine.statecodec.copies import only_fields
 from holdfast.engine.statecodec.exactjson import ATOMS, has_text_keys
+from holdfast.engine.statecodec.storedclasses import unpickle
 from holdfast.errors import USER_CODE, Failure
 
 PICKLED = b"\x80"  # the first byte of a pickle, which never starts UTF-8 text
@@ -35,15 +36,15 @@ _classes: dict[bytes, Any] = {}  # by their pickles
 
 def _made(cell: bytes) -> Any:
     if not cell.endswith(FIELDS):
-        return pickle.loads(cell)
-    reference, fields = pickle.loads(cell)
+        return unpickle(cell)
+    reference, fields = unpickle(cell)
     value = object.__new__(_class_of(reference))
     value.__dict__.update(fields)
     return value
 
 
 def _class_of(reference: bytes) -> Any:
-    return _classes.get(reference) or _classes.setdefault(reference, pickle.loads(reference))
+    return _classes.get(reference) or _classes.setdefault(reference, unpickle(reference))
 
 
 class _FlatDicts:

@@ -319,8 +319,8 @@ class Keys:
             was = NAMES.get(self.stored, self.stored)
             raise TypeError(
                 f"a key is {type_.__name__}, but the stored keys are {was}, so its state would not be found. Let key_by "
-                f"return {was} as before, or write a savepoint with the new keys (docs/guides/state.md); `holdfast run --fresh` begins "
-                "without state"
+                f"return {was} as before, or write a savepoint with the new keys (docs/guides/state.md); "
+                "`holdfast run --fresh` begins without state"
             )
         self.stored = stored
         if stored == "json" and self._declared is None:

@@ -39,9 +39,6 @@ class ProducerRecord:
     timestamp: int | None = None
 
 
-ProducerRecord.__module__ = "holdfast.sinks"  # so that workers of earlier releases can read its pickles
-
-
 def record_of(result: Any) -> ProducerRecord:
     """Converts a serializer's result into a record. The result is a value, a pair of key and value, or a record."""
     if isinstance(result, tuple):

@@ -10,6 +10,7 @@ from holdfast.aggregates import ToList
 from holdfast.engine.aggregate.accumulators import Accumulators
 from holdfast.engine.chain.operators import Operator
 from holdfast.engine.provisional.inputs import Input, Inputs
+from holdfast.engine.statecodec.storedclasses import unpickle
 
 from .plan import Plan
 from .values import BothSides, Values
@@ -63,7 +64,7 @@ class Contents:
         return data
 
     def _decode_input(self, kept: Input) -> Any:
-        return self._values.decode(kept.data) if self.is_list else pickle.loads(kept.data)
+        return self._values.decode(kept.data) if self.is_list else unpickle(kept.data)
 
     def _merged_with(self, kept: Input, held: Any) -> Any:
         accumulator = self._accumulators.codec.decode(kept.data)
