@@ -143,7 +143,7 @@ func (a *app) contextListCommand() *cobra.Command {
 
 func (a *app) contextShowCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "show", Aliases: []string{"current"}, Short: "Show which cluster commands use here, and why", Args: core.Exactly(),
+		Use: "show", Short: "Show which cluster commands use here, and why", Args: core.Exactly(),
 		Example: "  holdfast context show\n  HOLDFAST_CONTEXT=dev holdfast context show",
 		RunE: a.Do(func(context.Context, []string) error {
 			t, err := a.Target()

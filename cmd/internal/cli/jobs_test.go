@@ -40,7 +40,6 @@ func TestList_WhatRunsComesFirst(t *testing.T) {
 	withJobs(f)
 	for args, want := range map[string]string{
 		"list":                         "counts:RUNNING idle:WAITING",
-		"jobs":                         "counts:RUNNING idle:WAITING",
 		"list --all":                   "counts:RUNNING idle:WAITING failed:FAILED old:FINISHED",
 		"list --status waiting":        "idle:WAITING",
 		"list --status restarting":     "idle:WAITING",

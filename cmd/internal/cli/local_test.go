@@ -42,7 +42,7 @@ func TestClusterStart_IsTheCurrentOneWithoutAnyAddress(t *testing.T) {
 		t.Errorf("%s", got)
 	}
 	mustLine(t, "node kill n1")
-	if got := mustLine(t, "node list"); !strings.Contains(got, "n1    stopped") || !strings.Contains(got, "holdfast node start n1 --dir "+data) {
+	if got := mustLine(t, "cluster status"); !strings.Contains(got, "n1    stopped") || !strings.Contains(got, "holdfast node start n1 --dir "+data) {
 		t.Errorf("%s", got)
 	}
 	// Without --dir and --nodes it is the same cluster again.

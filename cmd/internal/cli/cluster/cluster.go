@@ -308,11 +308,9 @@ func (a *Commands) printStopped(c *nodes.Cluster, stopped []nodes.Node) error {
 
 // Node returns `holdfast node`.
 func (a *Commands) Node() *cobra.Command {
-	cmd := a.ParentCommand("node", core.GroupCluster, "List, kill, start, add and remove nodes of a local cluster",
-		"  holdfast node list\n  holdfast node kill leader\n  holdfast node start n2\n  holdfast node add")
-	list := a.Status()
-	list.Use, list.Short, list.Example = "list", "List the nodes, as `holdfast cluster status` does", "  holdfast node list"
-	cmd.AddCommand(list, a.nodeKillCommand(), a.nodeStartCommand(), a.nodeAddCommand(), a.nodeRemoveCommand())
+	cmd := a.ParentCommand("node", core.GroupCluster, "Kill, start, add and remove nodes of a local cluster",
+		"  holdfast node kill leader\n  holdfast node start n2\n  holdfast node add")
+	cmd.AddCommand(a.nodeKillCommand(), a.nodeStartCommand(), a.nodeAddCommand(), a.nodeRemoveCommand())
 	return cmd
 }
 

@@ -34,7 +34,7 @@ func (a *Commands) List() *cobra.Command {
 	var f listFlags
 	var watch bool
 	cmd := &cobra.Command{
-		Use: "list", Aliases: []string{"jobs"}, GroupID: core.GroupJobs, Short: "List the jobs", Args: core.Exactly(),
+		Use: "list", GroupID: core.GroupJobs, Short: "List the jobs", Args: core.Exactly(),
 		Long: `Jobs that have ended are listed with --all, after the others. A job that is WAITING has
 no process: ` + "`holdfast run`" + ` starts one.
 
