@@ -19,7 +19,7 @@ const modulePath = "github.com/holdfast-io/holdfast"
 
 // TestGo compares the exported API of the Go client and its public packages.
 func TestGo(t *testing.T) {
-	check.Keeps(t, "go.txt", exportedBy(t, "clients/go/..."))
+	keepsPromise(t, "go.txt", exportedBy(t, "clients/go/..."))
 }
 
 // exportedBy describes the public packages that match some patterns, which are relative to the module.

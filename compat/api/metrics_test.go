@@ -22,8 +22,7 @@ func TestMetrics(t *testing.T) {
 		if cells := strings.Split(line, " | "); strings.HasPrefix(line, "| `holdfast_") && len(cells) >= 4 {
 			labels := strings.Split(strings.ReplaceAll(cells[2], "`", ""), ",")
 			metric := strings.TrimSpace(strings.Trim(cells[0], "| `") + " " + cells[1] + " " + strings.TrimSpace(strings.Join(labels, ",")))
-			// In 7dd8138 the label job_name was job, which Prometheus keeps for itself: docs/guides/upgrades.md says what to change.
-			today = append(today, metric, strings.Replace(metric, " job_name", " job", 1))
+			today = append(today, metric)
 		}
 	}
 	slices.Sort(today)
