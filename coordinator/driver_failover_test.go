@@ -47,10 +47,9 @@ func TestFailover_HowLongASilentHostIsWaitedFor(t *testing.T) {
 		prepare func(*leader)
 		want    time.Duration
 	}{
-		"with checkpoints":             {asItIs, func(*leader) {}, 3 * time.Second},
-		"an attempt that can resume":   {inLog, func(*leader) {}, 6 * time.Second},
-		"the only copy of the state":   {func(s *holdfastv1.JobSpec) { coordinator.WithoutCheckpoints(s) }, func(*leader) {}, 15 * time.Second},
-		"during an upgrade from 0.5.0": {asItIs, func(l *leader) { l.SetVersion(13) }, 15 * time.Second},
+		"with checkpoints":           {asItIs, func(*leader) {}, 3 * time.Second},
+		"an attempt that can resume": {inLog, func(*leader) {}, 6 * time.Second},
+		"the only copy of the state": {func(s *holdfastv1.JobSpec) { coordinator.WithoutCheckpoints(s) }, func(*leader) {}, 15 * time.Second},
 		"a raised session timeout": {asItIs, func(l *leader) {
 			cfg := driver.DefaultConfig()
 			cfg.SessionTimeout = 20 * time.Second

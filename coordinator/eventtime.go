@@ -42,10 +42,8 @@ type RestoredTime struct {
 	PassedWatermark, PassedDataTime int64
 	// Newest holds the highest timestamp of each split, in the order of Assign.splits. Shown has their data times.
 	Newest, Shown []int64
-	// MaxIdleLag is how long a silent split holds back data time, or 0 if data time is simply the watermark. Settles is set if
-	// event time advances to the newest split's time after a minute of silence.
+	// MaxIdleLag is how long a silent split holds back data time, or 0 if data time is simply the watermark.
 	MaxIdleLag time.Duration
-	Settles    bool
 	// Lists is set for a file source. ListingInterval is 0 unless that source watches for new files.
 	Lists           bool
 	ListingInterval time.Duration
@@ -80,19 +78,19 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 		return out
 	}
 	j, v, st := ref.Job, ref.Vertex, ref.Subtask
-	out.MaxIdleLag, out.Settles = maxIdleLag(j.Spec), view.Has(feature.DataTime)
+	out.MaxIdleLag = maxIdleLag(j.Spec)
 	out.Lists = traits.OfSource(sourceOf(j, v)).GetLists()
 	out.ListingInterval = listingInterval(sourceOf(j, v))
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
 	flow := resultflow.Of(j.Spec)
 	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return TimersFollowClock(o, flow[o.Uid]) })
 	out.JumpedTo = restoredJump(ref)
-	if view.Has(feature.ReopenedWindows) && !j.ReopeningAccepted {
+	if !j.ReopeningAccepted {
 		out.Overwriting = overwritingWindows(flow, v.Chain)
 	}
 	out.OutputLags = followsSQL(j.Spec, v.Chain)
 	out.Awaited = AwaitedOperators(j.Spec)[v.OperatorUid] != nil
-	out.describeJoins(j, v.Chain, view.Has(feature.KeptJoins))
+	out.describeJoins(j, v.Chain)
 	out.Newest, out.Shown = splitTimes(ref)
 	switch {
 	case fromRestore(j, st):

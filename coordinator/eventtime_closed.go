@@ -161,8 +161,8 @@ func isJoinWithoutWindows(o *holdfastv1.Operator) bool {
 }
 
 // describeJoins sets what the joins of a chain do at the end of the input (rule U10). ClosesAtEnd must be set.
-func (t *RestoredTime) describeJoins(j jobState, chain []string, enabled bool) {
-	enabled = enabled && CheckpointsEnabled(j) && !j.Spec.StrictTime
+func (t *RestoredTime) describeJoins(j jobState, chain []string) {
+	enabled := CheckpointsEnabled(j) && !j.Spec.StrictTime
 	bounded := !slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return o.Source != nil && !traits.Ends(o.Source) })
 	t.Joins = map[string]*holdfastv1.OperatorDefinition{}
 	flow, reached := resultflow.Of(j.Spec), map[string]bool{}

@@ -65,7 +65,7 @@ func TestHoldsAtEnds_IncludesTheChainsBeforeAKeptWindow(t *testing.T) {
 	}
 	for uid, want := range map[string]bool{"before": true, "window": true, "beside": false, "table": false} {
 		var got RestoredTime
-		got.describeJoins(j, []string{uid}, true)
+		got.describeJoins(j, []string{uid})
 		if got.HoldsAtEnds != want {
 			t.Errorf("an ended stream holds the data time of %s: %v, want %v", uid, got.HoldsAtEnds, want)
 		}

@@ -125,8 +125,8 @@ func (m *Machine) Apply(index uint64, cmd *internalv1.Command) (*internalv1.Comm
 }
 
 func (m *Machine) apply(index uint64, cmd *internalv1.Command) (*internalv1.CommandResult, error) {
-	if !m.Has(feature.Feature(requiredVersion(cmd))) {
-		return refusal(Admit(cmd, m.ClusterVersion())), nil
+	if v := requiredVersion(cmd); !m.Has(feature.Feature(v)) {
+		return refusal(checkVersion(v, m.ClusterVersion())), nil
 	}
 	switch c := cmd.GetCommand().(type) {
 	case *internalv1.Command_Flush:

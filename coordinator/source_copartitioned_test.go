@@ -77,9 +77,6 @@ func TestResume_AcceptsNoPartitioningBelowVersion3(t *testing.T) {
 	if l.M.byID["job"].PartitioningAccepted {
 		t.Error("the record has what other nodes do not have")
 	}
-	if !l.M.AssignFrame(1).PartitioningAccepted {
-		t.Error("clients look for keys that nobody can accept")
-	}
 }
 
 // State that is kept by partition fits only a source with the same partitions.

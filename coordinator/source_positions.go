@@ -65,13 +65,10 @@ func FillSplits(splits []*holdfastv1.Split) {
 }
 
 // ShortenSplits prepares a client's splits for the log, as ShortenPositions does for positions.
-func ShortenSplits(splits []*holdfastv1.Split, clusterVersion uint32) {
+func ShortenSplits(splits []*holdfastv1.Split) {
 	var o origins
 	for _, s := range splits {
 		s.TopicId, s.ClusterId = o.short(s.Topic, s.TopicId, s.ClusterId)
-		if !feature.TopicIdentity.EnabledAt(clusterVersion) {
-			s.TopicId, s.ClusterId, s.LeaderEpoch = nil, "", nil
-		}
 	}
 }
 

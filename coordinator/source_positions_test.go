@@ -39,7 +39,7 @@ func TestPositions_AttemptsKnowWhatTheyAreOf(t *testing.T) {
 	for _, s := range c.GetRecordSplits().Splits {
 		s.TopicId, s.ClusterId, s.LeaderEpoch = oneID(1), "one", proto.Int32(3)
 	}
-	ShortenSplits(c.GetRecordSplits().Splits, 3)
+	ShortenSplits(c.GetRecordSplits().Splits)
 	l.Must(c)
 	tok := l.Must(Assign("job", Target(1, 0, "a"))).FencingToken
 	if got := l.from(1); got != "[0@100 3 1 one 1@200 3 1 one]" {

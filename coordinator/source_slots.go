@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -45,7 +44,7 @@ func (view *View) SlotHolders() (out []SlotHolder) {
 		}
 		h := SlotHolder{JobID: j.JobId, JobName: j.Spec.Name, Released: Ended(j.Status) && !view.stateNeeded(j)}
 		h.Idle = j.Status == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || j.LatestCompleted != 0 && !AnyRuns(j)
-		h.Stopped = !h.Released && view.Has(feature.QuietRanges) && view.allEnded(h.JobName)
+		h.Stopped = !h.Released && view.allEnded(h.JobName)
 		for _, o := range j.Spec.Operators {
 			if holdsSlot(o) {
 				h.Sources = append(h.Sources, proto.CloneOf(o))

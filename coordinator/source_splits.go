@@ -254,12 +254,6 @@ func (m *Machine) partitioningOf(j jobState) string {
 	return j.Reason.GetMetadata()[partitioningKey]
 }
 
-// partitioningAccepted reports whether clients should skip the check for keys in several partitions. That is the case if the user
-// has accepted such keys, or if the cluster version offers no way to accept such keys.
-func (view *View) partitioningAccepted(j jobState) bool {
-	return j.PartitioningAccepted || !view.Has(feature.PartitionChecks)
-}
-
 // checkPartitions refuses to begin a co-partitioned job from state whose keys were in other partitions.
 func checkPartitions(j jobState, v vertexState, splits []*holdfastv1.Split) *holdfastv1.Error {
 	var restored *internalv1.RestorePositions

@@ -3,14 +3,13 @@ package coordinator
 import (
 	"slices"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // MayFailOver reports whether work may leave a silent node before the session timeout. On the only node of a cluster, it could only restart
 // where it was.
 func (view *View) MayFailOver() bool {
-	return view.Has(feature.Failover) && len(view.nodes) > 1
+	return len(view.nodes) > 1
 }
 
 // MovesSafely reports whether a job loses neither state nor records if one of its streams ends. `resumes` says whether the stream's client

@@ -19,6 +19,10 @@ const (
 	MaxVersion uint32 = 14
 )
 
+// ServedVersion is the lowest cluster version at which this build does any work. At a lower version it only replays the log, changes
+// the membership, and raises the version.
+const ServedVersion uint32 = 14
+
 // ErrClusterVersion says that a node does not support the cluster's version.
 var ErrClusterVersion = errors.New("the cluster version is not supported")
 
@@ -27,6 +31,16 @@ type Versions struct{ Min, Max uint32 }
 
 // Supported returns the range of cluster versions that this build supports.
 func Supported() Versions { return Versions{MinVersion, MaxVersion} }
+
+// CheckPeer returns an error if a node with this range is too old to share a cluster with this build. The error matches
+// ErrClusterVersion.
+func (v Versions) CheckPeer() error {
+	if v.Max >= ServedVersion {
+		return nil
+	}
+	return fmt.Errorf("%w: a node that supports only %s cannot run beside nodes that need version %d: stop all nodes, and start all of "+
+		"them with the new release and without max-cluster-version (see docs/guides/upgrades.md)", ErrClusterVersion, v, ServedVersion)
+}
 
 // String formats the range for messages.
 func (v Versions) String() string {
@@ -97,8 +111,18 @@ func requiredVersion(c *internalv1.Command) uint32 {
 
 // Admit checks whether a command may enter the log at a cluster version. The leader calls Admit for the proposals of other nodes,
 // whose build may be newer, because an unknown command in the log would halt nodes.
+// Below ServedVersion, only the commands that lead to a raise may enter.
 func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
-	switch v := requiredVersion(c); {
+	v := requiredVersion(c)
+	if v != 0 && c.GetRegisterNode() == nil && c.GetForgetNode() == nil && c.GetSetClusterVersion() == nil {
+		v = max(v, ServedVersion)
+	}
+	return checkVersion(v, cluster)
+}
+
+// checkVersion refuses a command that needs the version v, or that is unknown if v is 0.
+func checkVersion(v, cluster uint32) *holdfastv1.Error {
+	switch {
 	case v == 0:
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, "the leader runs an older build, which does not know "+
 			"this command")
@@ -110,7 +134,7 @@ func Admit(c *internalv1.Command, cluster uint32) *holdfastv1.Error {
 }
 
 // ClusterVersionDue returns the command that raises the cluster version once every member has registered support for the new
-// version. Otherwise it returns nil.
+// version, which is at least ServedVersion. Otherwise it returns nil.
 func (view *View) ClusterVersionDue(members []string) *internalv1.Command {
 	to := MaxVersion
 	for _, id := range members {
@@ -120,7 +144,7 @@ func (view *View) ClusterVersionDue(members []string) *internalv1.Command {
 		}
 		to = min(to, n.MaxClusterVersion)
 	}
-	if to <= view.ClusterVersion() || len(members) == 0 {
+	if to <= view.ClusterVersion() || to < ServedVersion || len(members) == 0 {
 		return nil
 	}
 	return &internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: to}}}

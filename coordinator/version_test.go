@@ -126,6 +126,25 @@ func TestVersions_CheckNamesBothAndTheRemedy(t *testing.T) {
 	}
 }
 
+func TestVersion_NothingIsWrittenBelowTheServedOne(t *testing.T) {
+	forget := &internalv1.Command{Command: &internalv1.Command_ForgetNode{ForgetNode: &internalv1.ForgetNode{}}}
+	for _, c := range []*internalv1.Command{Register("a", 1, MaxVersion), forget, SetVersion(MaxVersion)} {
+		if e := Admit(c, FirstVersion); e != nil {
+			t.Errorf("%s is refused: %v", CommandName(c), e)
+		}
+	}
+	flush := &internalv1.Command{Command: &internalv1.Command_Flush{Flush: &internalv1.Flush{}}}
+	if e := Admit(flush, ServedVersion-1); e.GetOutcome() != holdfastv1.Outcome_OUTCOME_NOT_APPLIED || Admit(flush, ServedVersion) != nil {
+		t.Errorf("a flush gets %v below the served version, and %v at it", e, Admit(flush, ServedVersion))
+	}
+	l := NewLog(t)
+	l.Must(Register("new", 1, MaxVersion))
+	l.Must(Register("old", 1, ServedVersion-1))
+	if c := l.M.ClusterVersionDue([]string{"new", "old"}); c != nil {
+		t.Errorf("%v is due, although no node would serve that version", c)
+	}
+}
+
 // The version that a node registered is state: it is in every snapshot.
 func TestVersion_IsInTheRecords(t *testing.T) {
 	l := NewLog(t)

@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -176,7 +175,7 @@ func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
 		Parallelism: v.Parallelism, MaxParallelism: v.KeyGroups, KeyGroupStart: st.KeyGroupStart, KeyGroupEnd: st.KeyGroupEnd,
 		StateIds: v.StateIds, RestoredCheckpointId: st.RestoredCheckpoint, LatestCompletedId: j.LatestCompleted,
 		CheckpointsEnabled: CheckpointsEnabled(j), CoPartitioned: v.CoPartitioned, Sinks: view.SinksOf(id),
-		AcceptGap: len(j.AcceptedGaps) > 0, PartitioningAccepted: view.partitioningAccepted(j),
+		AcceptGap: len(j.AcceptedGaps) > 0, PartitioningAccepted: j.PartitioningAccepted,
 		ReportRecords: ReportsRecords(st), EventTime: EventTime(j.Spec), Readings: cloneReadings(j.Readings),
 	}
 	if !CheckpointsEnabled(j) && !fromRestore(j, st) {
@@ -190,7 +189,7 @@ func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
 	a.Outputs = edgeIDs(outputs, func(e EdgeView) uint32 { return uint32(len(e.Subtasks)) })
 	a.KeyTypes = view.keyTypesOf(ref)
 	describeTime(a, j, v)
-	a.Lanes = a.Withdrawals && view.Has(feature.Lanes)
+	a.Lanes = a.Withdrawals
 	for _, r := range st.FailedRecords {
 		a.FailedRecords = append(a.FailedRecords, proto.CloneOf(r))
 	}

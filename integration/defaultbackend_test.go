@@ -77,35 +77,12 @@ func TestDefaultBackend_OfNewJobs(t *testing.T) {
 }
 
 func TestDefaultBackend_ChangesOnlyWithTheNextVersion(t *testing.T) {
-	version, hasDirectory := uint64(9), true
+	hasDirectory := true
 	c := harness.InProcess(t, harness.Options{Size: 1, Tune: func(n harness.Node, cfg *daemon.Config) {
-		cfg.MaxClusterVersion = version
 		if hasDirectory {
 			withNodeDirectory(n, cfg)
 		}
 	}})
-	named := openRequest(t, "named", "r1", withCheckpoints+`state_backend {name: "rocksdb"}`)
-	named.Fresh = true // stays in the environment of its processes
-	expectChosen(t, c, named, "rocksdb, 128")
-	expectChosen(t, c, openRequest(t, "old", "r1", withCheckpoints), "memory up to 5242880, 128")
-
-	c.KillAll()
-	version = 0
-	c.StartAll()
-	c.Until("the upgrade", func() error {
-		id, err := c.Submit(openRequest(t, harness.RandomName("probe"), "", "").Spec, "")
-		if err == nil && c.MustDescribe(id).Spec.StateBackend.MemoryMaxSize != 0 {
-			err = fmt.Errorf("job %s has the old default", id)
-		}
-		return err
-	})
-	expectChosen(t, c, named, "rocksdb, 128, joined")
-	expectChosen(t, c, openRequest(t, "old", "r1", withCheckpoints), "memory up to 5242880, 128, joined")
-	next := openRequest(t, "old", "r2", withCheckpoints)
-	next.Spec.Operators = append(next.Spec.Operators, &holdfastv1.Operator{Uid: "added", Parallelism: 1, Inputs: next.Spec.Operators[1].Inputs})
-	expectChosen(t, c, next, "rocksdb in default, 128, 128")
-	expectChosen(t, c, next, "rocksdb in default, 128, 128, joined")
-	expectChosen(t, c, openRequest(t, "old", "r1", withCheckpoints), "memory up to 5242880, 128, joined")
 	expectChosen(t, c, openRequest(t, "new", "r1", withCheckpoints), "rocksdb in default, 720")
 
 	c.KillAll()

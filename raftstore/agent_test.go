@@ -23,7 +23,7 @@ func TestAgent_OfAnOlderBuildEnds(t *testing.T) {
 	if _, err := agent.DialMember(t.Context(), first.Address()); err == nil {
 		t.Error("it was let in")
 	}
-	if reason := agent.mustExit(); !strings.Contains(reason, "the cluster is at version 2, this build supports version 1 only") {
+	if reason := agent.mustExit(); !strings.Contains(reason, "the cluster is at version 15, this build supports versions 1 to 14") {
 		t.Errorf("it ended because: %s", reason)
 	}
 }

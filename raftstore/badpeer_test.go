@@ -56,7 +56,7 @@ func TestPeerPort_BadPeers(t *testing.T) {
 	cfg.NodeName, cfg.Join, cfg.Versions = "waiting", true, newerBuild
 	waiting := newTestNode(t, cfg)
 	waiting.mustStart()
-	const supported = "the cluster version is not supported: the cluster is at version 2, this build supports version 1 only: " +
+	const supported = "the cluster version is not supported: the cluster is at version 15, this build supports versions 1 to 14: " +
 		"start the node with a newer build, since a cluster version never goes down (see docs/guides/upgrades.md)"
 	for _, c := range []struct {
 		name     string

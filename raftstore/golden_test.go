@@ -16,7 +16,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/require"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
@@ -69,33 +68,6 @@ func TestGolden_LogsReplay(t *testing.T) {
 				t.Errorf("golden log of version %d in batches of %d: the state has the hash %s, then it was %s", version, batch, got, want)
 			}
 		}
-	}
-}
-
-// Entries of cluster version 1 have specifications as programs sent them. Nodes of today normalize them first: the
-// nodes of the release that began that version, which do it again in Apply, make the same jobs of them.
-func TestGolden_NormalizedSubmissionsMakeTheSameJobs(t *testing.T) {
-	f, submissions := newFSM(), 0
-	for _, e := range goldenEntries(t, coordinator.FirstVersion) {
-		var c internalv1.Command
-		require.NoError(t, proto.Unmarshal(e.Payload, &c))
-		if s := c.GetSubmitJob(); s != nil {
-			spec, refused := jobspec.Normalize(s.Spec, coordinator.FirstVersion)
-			if refused != nil {
-				t.Fatalf("%v is refused: %v", s.Spec, refused)
-			}
-			s.Spec, s.SpecVersion = spec, coordinator.FirstVersion
-			submissions++
-			payload, err := proto.Marshal(&c)
-			require.NoError(t, err)
-			e.Payload = payload
-		}
-		if _, err := f.ApplyBatch([]Entry{e}); err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got, want := stateHashOf(t, f), goldenHash(t, coordinator.FirstVersion); got != want || submissions == 0 {
-		t.Errorf("with %d submissions normalized by today's rules the state has the hash %s, then it was %s", submissions, got, want)
 	}
 }
 

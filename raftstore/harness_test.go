@@ -64,7 +64,7 @@ func (m *toyMachine) ApplyBatch(entries []Entry) ([]any, error) {
 	return out, nil
 }
 
-// toyRaise is the item that raises the cluster version by one.
+// toyRaise is the item that raises the cluster version to that of the next release.
 const toyRaise = "raise the version"
 
 // ClusterVersion implements Versioned.
@@ -72,7 +72,7 @@ func (m *toyMachine) ClusterVersion() uint32 {
 	v := coordinator.FirstVersion
 	for _, item := range m.list() {
 		if item == toyRaise {
-			v++
+			v = max(v, coordinator.ServedVersion) + 1
 		}
 	}
 	return v

@@ -161,7 +161,8 @@ func (i *identity) spokenVersions() spokenVersions {
 	return spokenVersions{Versions: i.versions, Cluster: i.clusterVersion()}
 }
 
-// judgeVersions refuses a connection if either node does not support the cluster version that the other has applied.
+// judgeVersions refuses a connection if either node does not support the cluster version that the other has applied, or if the
+// caller is too old for this build.
 func (i *identity) judgeVersions(theirs spokenVersions) (answerCode, string) {
 	own := i.spokenVersions()
 	if own.Cluster != 0 {
@@ -173,6 +174,9 @@ func (i *identity) judgeVersions(theirs spokenVersions) (answerCode, string) {
 		if err := own.Check(theirs.Cluster); err != nil {
 			return answerOwnVersion, err.Error()
 		}
+	}
+	if err := theirs.CheckPeer(); err != nil {
+		return answerOwnVersion, err.Error() // answerDialerVersion would stop the caller, and so a cluster that still works
 	}
 	return answerOK, ""
 }

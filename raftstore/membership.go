@@ -1,6 +1,7 @@
 package raftstore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -70,7 +71,7 @@ func (n *Node) AddMember(ctx context.Context, id, address string, voter bool) er
 	if voter && h.isAgent() {
 		return fmt.Errorf("%w: %s at %s was started with --agent and joins by itself; to make it a voter, start it without --agent on a data directory of its own", ErrRole, h.Name, address)
 	}
-	if err := h.Versions.Check(n.self.clusterVersion()); err != nil {
+	if err := cmp.Or(h.Versions.Check(n.self.clusterVersion()), h.Versions.CheckPeer()); err != nil {
 		return fmt.Errorf("raftstore: add member %s (%s) at %s: %w", id, h.Name, address, err)
 	}
 	old, known := n.member(id)

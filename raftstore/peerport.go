@@ -293,6 +293,9 @@ func (p *peerPort) introduce(ctx context.Context, conn *peerConn, clusterID stri
 	if err == nil && id != "" && a.NodeID != id {
 		err = fmt.Errorf("%w: the node there calls itself %s (%s)", ErrWrongNode, a.NodeID, a.Name)
 	}
+	if err == nil && kind != kindHello {
+		err = a.Versions.CheckPeer()
+	}
 	if !stop() && err == nil {
 		err = context.Cause(ctx)
 	}

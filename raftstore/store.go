@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 )
@@ -41,7 +40,7 @@ func (s *Store) ShowAt(now func() time.Time) { s.fsm.clock.Store(&now) }
 // Submit proposes a marshalled internalv1.Command. The order of calls is the
 // order in the log.
 func (s *Store) Submit(ctx context.Context, command []byte) Pending {
-	if feature.ClusterClock.EnabledAt(s.ClusterVersion()) && s.IsLeader() {
+	if s.IsLeader() && s.ClusterVersion() >= coordinator.ServedVersion { // a node that still replays an earlier version does not know the clock
 		command = s.fsm.clusterClock.stamped(command)
 	}
 	return Pending{s.Node.Propose(ctx, CommandType, command)}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,8 +17,8 @@ import (
 
 // The builds of two releases, as far as cluster versions go.
 var (
-	olderBuild = coordinator.Versions{Min: 1, Max: 1}
-	newerBuild = coordinator.Versions{Min: 1, Max: 2}
+	olderBuild = coordinator.Versions{Min: 1, Max: coordinator.ServedVersion}
+	newerBuild = coordinator.Versions{Min: 1, Max: coordinator.ServedVersion + 1}
 )
 
 // restartAs closes a node and starts it on its directory as another build.
@@ -46,7 +47,7 @@ func TestVersion_DowngradeAfterTheRaiseIsRefused(t *testing.T) {
 	}
 	mustAppend(t, toyRaise, tn)
 	err := tn.restartAs(olderBuild)
-	if !errors.Is(err, ErrClusterVersion) || !strings.Contains(err.Error(), "the cluster is at version 2, this build supports version 1 only: start the node with a newer build") {
+	if !errors.Is(err, ErrClusterVersion) || !strings.Contains(err.Error(), "the cluster is at version 15, this build supports versions 1 to 14: start the node with a newer build") {
 		t.Fatalf("after the raise the older build says: %v", err)
 	}
 	tn.cfg.Versions = newerBuild
@@ -68,7 +69,7 @@ func TestVersion_PeersRefuseAnOldNode(t *testing.T) {
 	}
 	old.cfg.Versions = olderBuild
 	old.mustStart()
-	if reason := old.mustExit(); !strings.Contains(reason, "the cluster is at version 2, this build supports version 1 only") {
+	if reason := old.mustExit(); !strings.Contains(reason, "the cluster is at version 15, this build supports versions 1 to 14") {
 		t.Errorf("it ended because: %s", reason)
 	}
 	old.Kill()
@@ -76,6 +77,30 @@ func TestVersion_PeersRefuseAnOldNode(t *testing.T) {
 	old.cfg.Versions = newerBuild
 	old.mustStart()
 	old.mustHold("before", toyRaise, "after")
+}
+
+// Nodes that are too old for this build keep their cluster, and neither side talks to the other.
+func TestVersion_TooOldPeersAreRefusedAndKeepRunning(t *testing.T) {
+	cfg := testConfig(t)
+	first := newTestNode(t, cfg)
+	first.mustStart()
+	mustAppend(t, "before", first)
+	cfg = testConfig(t)
+	cfg.Join, cfg.NodeName, cfg.Versions = true, "old", coordinator.Versions{Min: 1, Max: coordinator.ServedVersion - 1}
+	old := newTestNode(t, cfg)
+	old.mustStart()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	added := first.AddMember(ctx, old.ID(), old.Address(), true)
+	_, answer, dialed := old.port.dial(ctx, kindRPC, first.ID(), first.Address())
+	for _, err := range []error{added, dialed} {
+		if !strings.Contains(fmt.Sprint(err), "only versions 1 to 13 cannot run beside nodes that need version 14: stop all nodes") {
+			t.Errorf("the error is %v", err)
+		}
+	}
+	if answer.Code == answerDialerVersion {
+		t.Error("the answer stops the old node")
+	}
 }
 
 // A node of an older build is not added to a cluster of a newer version, and
@@ -93,7 +118,7 @@ func TestVersion_OldNodeIsNotAdded(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
 	err := first.AddMember(ctx, joiner.ID(), joiner.Address(), true)
-	if !errors.Is(err, ErrClusterVersion) || !strings.Contains(err.Error(), "joiner") || !strings.Contains(err.Error(), "the cluster is at version 2, this build supports version 1 only") {
+	if !errors.Is(err, ErrClusterVersion) || !strings.Contains(err.Error(), "joiner") || !strings.Contains(err.Error(), "the cluster is at version 15, this build supports versions 1 to 14") {
 		t.Fatalf("the error is %v", err)
 	}
 	if len(first.Members()) != 1 {
@@ -117,7 +142,7 @@ func TestVersion_IsOnDiskWhenItIsApplied(t *testing.T) {
 	raw, err := os.ReadFile(filepath.Join(cfg.DataDir, identityFile))
 	require.NoError(t, err)
 	var rec identityRecord
-	if err := json.Unmarshal(raw, &rec); err != nil || rec.ClusterVersion != 2 {
+	if err := json.Unmarshal(raw, &rec); err != nil || rec.ClusterVersion != newerBuild.Max {
 		t.Fatalf("%s has cluster version %d, %v", identityFile, rec.ClusterVersion, err)
 	}
 }

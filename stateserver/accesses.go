@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/logins"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -29,7 +28,7 @@ const (
 // resourceOf returns the resource of an access, or "" if no other node could take the job over.
 func (s *Server) resourceOf(a *connector.Access) string {
 	name := a.Name()
-	if len(name) > maxAccessBytes || len(s.node.Members()) == 1 || !feature.Failover.EnabledAt(s.node.ClusterVersion()) {
+	if len(name) > maxAccessBytes || len(s.node.Members()) == 1 {
 		return ""
 	}
 	return accessResource + name

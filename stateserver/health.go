@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -74,6 +75,12 @@ func (s *Server) AwaitsOthers() bool {
 	return leaderless && !s.led.Load() && since > startPatience && s.Alive() == nil && s.ctx.Err() == nil && !s.sessions.IsDraining() && s.node.Membership() == raftstore.IsMember
 }
 
+// AwaitsUpgrades reports whether the cluster serves nobody only because other nodes have not started with this release yet.
+func (s *Server) AwaitsUpgrades() bool {
+	names := s.admin.Unupgraded()
+	return s.unserved() != nil && len(names) > 0 && !slices.Contains(names, s.node.Name()) && s.Alive() == nil
+}
+
 // Ready returns nil if this node belongs to a cluster, knows the leader and keeps up with the leader's log. Otherwise Ready returns
 // the reason why the node should get no work.
 func (s *Server) Ready() error {
@@ -95,6 +102,9 @@ func (s *Server) Ready() error {
 	if leader == "" {
 		since, _ := s.silence()
 		return fmt.Errorf("this node has had no leader for %s; a majority of the nodes must be up and reach each other", since.Round(time.Millisecond))
+	}
+	if e := s.unserved(); e != nil {
+		return errors.New(e.Message)
 	}
 	if leader == id {
 		if !s.lead.Leads() {

@@ -8,7 +8,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/driver"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -147,9 +146,7 @@ func (s *Server) suspend(ctx context.Context, e *budget.Excess) {
 	for ctx.Err() == nil {
 		var c *internalv1.Command
 		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-			if view.Has(feature.MemorySuspension) { // without this feature, a job is suspended only when a flush of its state on a host is refused
-				c = driver.Suspension(view, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
-			}
+			c = driver.Suspension(view, e.Job, failure.NoMemory(e), s.node.Now().UnixMilli())
 		})
 		if c == nil || s.proposeSuspension(ctx, c) {
 			break

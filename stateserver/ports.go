@@ -47,8 +47,7 @@ func (s *Server) ScreenREST(ctx context.Context, c access.Credentials) error {
 func (s *Server) makePorts() (err error) {
 	s.access, err = access.New(s.node, access.Config{
 		Settings: s.cfg.Access, Certificates: s.cfg.ClientCertificates, CaughtUp: s.caughtUp, AwaitCaughtUp: s.awaitCaughtUp,
-		ClusterVersion: s.admin.SettledVersion, Logger: s.log,
-		NeedsOf: s.cfg.Connectors.NeedsOf, NeedsOfSlot: s.cfg.Connectors.NeedsOfSlot,
+		Logger: s.log, NeedsOf: s.cfg.Connectors.NeedsOf, NeedsOfSlot: s.cfg.Connectors.NeedsOfSlot,
 	})
 	if err != nil {
 		return err
@@ -81,7 +80,7 @@ func (s *Server) makePorts() (err error) {
 
 // newPublic creates a server for clients. The server forwards the calls that only the leader may answer.
 func (s *Server) newPublic(port *intake.Port, credentials func(context.Context) access.Credentials, opts ...grpc.ServerOption) *grpc.Server {
-	opts = slices.Concat(s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials), opts)
+	opts = slices.Concat(s.guard(port), []grpc.ServerOption{grpc.ChainUnaryInterceptor(s.membersOnly)}, s.access.Intercept(credentials), s.servedOnly(), opts)
 	server := grpc.NewServer(append(opts, grpc.MaxSendMsgSize(maxSendBytes), grpc.StatsHandler(newStatsHandler(s.metrics)),
 		grpc.ChainUnaryInterceptor(s.node.ToLeader(true)))...)
 	g := port.Registrar(server)

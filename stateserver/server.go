@@ -184,6 +184,8 @@ type Server struct {
 	streams atomic.Int64
 	// caughtUp is closed once this node has caught up with a leader for the first time since starting.
 	caughtUp chan struct{}
+	// `served` is closed once this node has applied a cluster version at which it serves clients.
+	served chan struct{}
 }
 
 // New creates a server that uses the given store. Call Serve to start the server. New fails if metrics cannot be registered or
@@ -193,6 +195,7 @@ func New(store *raftstore.Store, cfg Config) (*Server, error) {
 	s := &Server{
 		cfg: cfg, log: cfg.Logger, ctx: ctx, cancel: cancel,
 		health: health.NewServer(), sessions: stream.NewSessions(), incarnation: link.RandomID(), metrics: newMetrics(), caughtUp: make(chan struct{}),
+		served: make(chan struct{}),
 	}
 	s.node = link.NewNode(ctx, store, link.Config{
 		Clock: cfg.Clock, Resent: s.metrics.resent, Refused: func(e *holdfastv1.Error) { s.lead.Refused(e) },
@@ -284,6 +287,7 @@ func (s *Server) Serve(clients ...net.Listener) {
 	s.node.Go(func() { s.reportStreams(s.ctx) })
 	s.node.Go(func() { s.catchUp(s.ctx) })
 	s.node.Go(func() { s.register(s.ctx) })
+	s.node.Go(func() { s.watchVersion(s.ctx) })
 	s.node.Go(func() { s.watchHealth(s.ctx) })
 	joining, stop := context.WithCancel(s.ctx)
 	s.stopJoining = stop
@@ -300,14 +304,14 @@ func (s *Server) Serve(clients ...net.Listener) {
 		s.node.Go(func() { s.states.KeepCopies(s.ctx, s.disk.copies, s.caughtUp, !s.cfg.NoStandbyCopies) })
 	}
 	s.node.Go(func() { s.sweepExchange(s.ctx) })
-	s.node.Go(func() { s.watchMemory(s.ctx) })
+	s.goOnceServed(func() { s.watchMemory(s.ctx) })
 	s.node.Go(func() { s.watchDisk(s.ctx) })
 	s.node.Go(func() { s.watchResources(s.ctx) })
 	s.node.Go(func() { s.watchMounts(s.ctx) })
-	s.node.Go(func() { s.exporter.Run(s.ctx) })
-	s.node.Go(func() { s.upstream.Run(s.ctx) })
-	s.node.Go(func() { s.publishers.Run(s.ctx) })
-	s.node.Go(s.runSQL)
+	s.goOnceServed(func() { s.exporter.Run(s.ctx) })
+	s.goOnceServed(func() { s.upstream.Run(s.ctx) })
+	s.goOnceServed(func() { s.publishers.Run(s.ctx) })
+	s.goOnceServed(s.runSQL)
 	s.node.Go(func() { s.watchCertificates(s.ctx) })
 	s.node.Go(func() { s.tracer.Follow(s.ctx, s.node) })
 	s.node.Go(func() { s.backups.Run(s.ctx) })

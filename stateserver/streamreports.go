@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/version"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -22,7 +21,7 @@ import (
 func (s *Server) register(ctx context.Context) {
 	tick := time.NewTicker(registerEvery)
 	defer tick.Stop()
-	failed := false
+	failed, served := false, s.served
 	for s.node.WaitMember(ctx) == nil {
 		if s.node.Membership() == raftstore.IsMember {
 			// A node that has just started may not have applied its own last record yet.
@@ -36,6 +35,8 @@ func (s *Server) register(ctx context.Context) {
 		}
 		select {
 		case <-tick.C:
+		case <-served:
+			served = nil
 		case <-ctx.Done():
 			return
 		}
@@ -51,15 +52,14 @@ func (s *Server) registerOnce(ctx context.Context) *holdfastv1.Error {
 		MinClusterVersion: s.node.Versions().Min, MaxClusterVersion: s.node.Versions().Max,
 		Incarnation: s.incarnation, StateBackends: s.states.Names(), Agent: s.node.IsAgent(),
 	}
-	if feature.ConnectorTraits.EnabledAt(s.node.ClusterVersion()) {
-		want.SourceConnectors, want.SinkConnectors = s.cfg.Connectors.Names()
-	}
+	want.SourceConnectors, want.SinkConnectors = s.cfg.Connectors.Names()
 	var have *internalv1.Node
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { have = view.NodeOf(want.NodeId) })
+	hasConnectors := slices.Equal(have.GetSourceConnectors(), want.SourceConnectors) && slices.Equal(have.GetSinkConnectors(), want.SinkConnectors)
 	if have.GetClientAddress() == want.ClientAddress && have.GetName() == want.Name && have.GetVersion() == want.Version &&
 		have.GetMinClusterVersion() == want.MinClusterVersion && have.GetMaxClusterVersion() == want.MaxClusterVersion &&
 		have.GetIncarnation() == want.Incarnation && slices.Equal(have.GetStateBackends(), want.StateBackends) &&
-		slices.Equal(have.GetSourceConnectors(), want.SourceConnectors) && slices.Equal(have.GetSinkConnectors(), want.SinkConnectors) {
+		(hasConnectors || !s.isServed()) { // the machine of an old version drops the connectors
 		return nil
 	}
 	want.PreviousIncarnation, want.TimeMs = have.GetIncarnation(), s.node.Now().UnixMilli()

@@ -12,7 +12,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/driver"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -204,9 +203,6 @@ func (s *Server) faultOfHost(job string, onNode bool) *holdfastv1.NodeProblem {
 
 // probeResults returns the results for a report to the leader.
 func (s *Server) probeResults() (out []*internalv1.ProbeResult) {
-	if !feature.Failover.EnabledAt(s.node.ClusterVersion()) {
-		return nil
-	}
 	for _, r := range s.probes.Results() {
 		p := &internalv1.ProbeResult{Resource: r.Resource, Failing: r.Err != nil, Count: r.Count, AtFault: r.AtFault}
 		if p.Failing {

@@ -240,7 +240,7 @@ func (d *Driver) goesOn(now time.Time, view *coordinator.View, j *internalv1.Job
 		return false
 	}
 	standIns := coordinator.StandIns(j, view.ClusterVersion())
-	return len(standIns) > 0 && coordinator.Lasting(standIns) // the state machine checks the latter only from cluster version 12 on
+	return len(standIns) > 0 && coordinator.Lasting(standIns)
 }
 
 // `drain` begins a checkpoint immediately, ignoring the interval and the minimum pause, if a stopping node waits for one.

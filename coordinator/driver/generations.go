@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -21,9 +20,6 @@ const takeOverPause = 500 * time.Millisecond
 // `generations` proposes the commands that advance the take-overs of candidates, and the commands that handle generations without
 // processes.
 func (d *Driver) generations(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
-	if !view.Has(feature.TakeOver) {
-		return nil
-	}
 	for _, j := range view.JobRecords() {
 		var c *internalv1.Command
 		switch {

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -51,9 +50,6 @@ type doubtKey struct{ node, resource string }
 
 // Suspects returns the resources that a node should probe, with verdicts for those that the node cannot use.
 func (d *Driver) Suspects(now time.Time, view *coordinator.View, node string) (out []*internalv1.Suspect) {
-	if !view.Has(feature.Failover) {
-		return nil
-	}
 	for _, resource := range d.suspectResources(now, view) {
 		own := d.probeOf(now, node, resource)
 		switch {

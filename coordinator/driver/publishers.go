@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -13,10 +12,7 @@ import (
 // subtask's host, which has the files locally, and otherwise the node with the fewest sinks.
 func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []*internalv1.Command) {
 	var nodes []*internalv1.Node
-	load, backlog := map[string]int{}, uint64(0)
-	if view.Has(feature.Packs) {
-		backlog = d.cfg.MaxBacklogBytes
-	}
+	load := map[string]int{}
 	for _, j := range view.JobRecords() {
 		var targets []*internalv1.PublisherTarget
 		for _, s := range j.Sinks {
@@ -46,7 +42,7 @@ func (d *Driver) assignPublishers(now time.Time, view *coordinator.View) (out []
 		}
 		for chunk := range slices.Chunk(targets, maxTargets) {
 			out = append(out, &internalv1.Command{Command: &internalv1.Command_AssignPublishers{AssignPublishers: &internalv1.AssignPublishers{
-				JobId: j.JobId, Targets: chunk, TimeMs: now.UnixMilli(), MaxBacklogBytes: backlog,
+				JobId: j.JobId, Targets: chunk, TimeMs: now.UnixMilli(), MaxBacklogBytes: d.cfg.MaxBacklogBytes,
 			}}})
 		}
 	}

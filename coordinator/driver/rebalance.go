@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -102,7 +101,7 @@ func (d *Driver) watchProcesses(now time.Time, j *internalv1.Job, b *balance) {
 // planMoves plans moves for the checkpoint that is about to begin, and returns the subtasks that move.
 func (d *Driver) planMoves(now time.Time, view *coordinator.View, j *internalv1.Job, t *jobTimers) (moving []uint64) {
 	b := &t.balance
-	if !view.Has(feature.PlannedMoves) || j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
+	if j.Status != holdfastv1.JobStatus_JOB_STATUS_RUNNING || j.OnTrial || t.fits.parallelism != 0 ||
 		d.some.draining || now.Sub(b.ended) < d.cfg.SessionTimeout || view.CandidateOf(j) != nil {
 		return nil
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -102,7 +101,7 @@ func (d *Driver) autoscale(now time.Time, view *coordinator.View, j *internalv1.
 		return nil
 	}
 	is := autoParallelism(j)
-	if is == 0 || !view.Has(feature.LiveRescale) || j.Locked || j.Stopping || view.CandidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
+	if is == 0 || j.Locked || j.Stopping || view.CandidateOf(j) != nil || j.Status == holdfastv1.JobStatus_JOB_STATUS_CREATED {
 		t.fits = fit{}
 		return nil
 	}

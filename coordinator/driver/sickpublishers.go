@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -46,9 +45,6 @@ type sinkFailure struct {
 
 // shouldLeave reports whether a sink should get another publisher, although its publisher is alive.
 func (d *Driver) shouldLeave(now time.Time, view *coordinator.View, j *internalv1.Job, s *internalv1.Sink) bool {
-	if !view.Has(feature.Failover) {
-		return false
-	}
 	d.endTries(now, view, j, s)
 	if d.faultOf(now, s.NodeId, j.JobId, true) == nil && !d.failsToConnect(now, j, s) {
 		return false

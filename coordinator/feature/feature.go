@@ -2,6 +2,16 @@
 //
 // During a rolling upgrade, old and new nodes apply the same log and must reach the same state. A new build therefore uses a new
 // feature only after the cluster version shows that all voters support the feature.
+//
+// # The reader of old logs
+//
+// A log begins at version 1, and a stored log may have entries of any version. The features up to coordinator.ServedVersion exist only
+// so that the machine replays such entries to the same state as the release that wrote them. Together with package specv1, the
+// migrations at a raise, and the golden logs in raftstore/testdata/golden, they are the reader of an old format, and must stay. Only the
+// golden logs prove them: most stores replay alike without them.
+//
+// No node writes such entries: below ServedVersion, coordinator.Admit lets in only what leads to a raise. So only code that
+// Machine.Apply reaches, and the hash of its state, asks for these features.
 package feature
 
 // Feature is a behaviour that was introduced in a cluster version. The value of a Feature is that version, so two features of one
@@ -14,7 +24,7 @@ func (f Feature) EnabledAt(cluster uint32) bool { return cluster >= f.Version() 
 // Version returns the cluster version that introduced the feature.
 func (f Feature) Version() uint32 { return uint32(f) }
 
-// The features, in the order of their cluster versions.
+// The features that the machine asks for, in the order of their cluster versions.
 const (
 	NormalizedSpecs   Feature = 2 // a specification is checked and normalized by the receiving node, not by the state machine
 	VertexIDs         Feature = 2 // vertex records have their own ids
@@ -25,23 +35,17 @@ const (
 	IdleSavepoints    Feature = 3 // a job that is not running can take a savepoint
 	OutputDecisions   Feature = 3 // sinks can be redirected, and unpublished output can be discarded
 	FewerEmptyUnits   Feature = 3 // a sink with a backlog gets no further empty output units
-	SinkPartitioners  Feature = 3 // exactly-once sinks have a choice of partitioners
-	LeavePartitioning Feature = 3 // co-partitioned state can be restored into a job that hashes its keys
 	RestoreFailures   Feature = 3 // a claimed snapshot survives a job that fails before it starts
 	TakeOver          Feature = 4 // a new version of a program takes over the program's running job
 	KeptState         Feature = 4 // an ended job keeps its state, and the next job can continue from that state
 	WaitingSavepoints Feature = 4 // jobs that wait for processes or take no checkpoints can take savepoints
 	SeekSources       Feature = 4 // sources can seek to other positions, and detect that their topic has moved
 	FailedRecords     Feature = 4 // records that fail or end attempts are identified, and can suspend the job
-	StateMigration    Feature = 4 // states can change their types in a restore
-	DeclaredKeyTypes  Feature = 4 // inputs declare the type of their keys
 	SizeAdvice        Feature = 4 // errors about state that is too large say what to do
 	Exchange          Feature = 5 // records move between subtasks
 	LiveRescale       Feature = 6 // jobs are rescaled while they run; checkpoints count their records in flight
-	SeparatePrograms  Feature = 6 // operators can start a new chain or run in another program
 	Agents            Feature = 6 // non-voting nodes can join and leave
 	StateByEntry      Feature = 6 // large lists and maps are stored entry by entry
-	EventTime         Feature = 6 // watermarks and timers
 	ManagedTopics     Feature = 6 // the cluster deletes the topics that it created for a job
 	StandIns          Feature = 6 // checkpoints complete while a region is absent
 	RecordedKeyTypes  Feature = 6 // checkpoints record the type of each operator's keys
@@ -49,7 +53,6 @@ const (
 	PurgeGenerations  Feature = 6 // purging a job also drops the state of the jobs that the purged job replaced
 	AccessRules       Feature = 7 // access rules control who may do what
 	Draining          Feature = 7 // subtasks leave a stopping node at a checkpoint
-	WatermarkLinks    Feature = 7 // watermarks of sources can be aligned, or follow a sink
 	DataTime          Feature = 8 // data time travels with the watermark; strict time is supported
 	WindowDefinitions Feature = 8 // job specifications describe their windows and joins
 	OperatorTotals    Feature = 8 // checkpoints hold the counters of operators
@@ -70,9 +73,6 @@ const (
 	UserSnapshotFailures Feature = 10 // a checkpoint failure in user code is recorded as an exception of the class USER, with a stack trace
 
 	Withdrawals     Feature = 11 // provisional results can be withdrawn
-	KeptWindows     Feature = 11 // windows are kept for a later run when the input ends, and late outputs follow data time
-	TimedWindows    Feature = 11 // event-time windows over files without timestamps are refused
-	CalendarWindows Feature = 11 // windows can span months, quarters and years
 	Readings        Feature = 11 // jobs remember where they began to read records again
 	RejectedTotals  Feature = 11 // rows that a sink rejects count in the totals
 	WindowTrials    Feature = 11 // the trial of a new version lasts until its windows have emitted results
@@ -82,22 +82,17 @@ const (
 	SettlesReplaced Feature = 11 // the files of a replaced job are deleted even if that job completed no checkpoint
 
 	NamedDefaults    Feature = 12 // sources and sinks name the release whose defaults they have
-	Holds            Feature = 12 // jobs describe the operators that hold provisional values, and these give a job data time
 	LastingStandIns  Feature = 12 // a part with files in its checkpoint's own directory does not stand in for an absent subtask
-	StateSchemas     Feature = 12 // states describe the fields of their values
 	SinkTrials       Feature = 12 // the trial of a new version lasts until its sinks have published, and a rollback drops refused output
 	SeeksPastRecords Feature = 12 // a seek resumes a job that a record has suspended
-	FullJoins        Feature = 12 // window joins and interval joins can be full outer joins
 	KeptJoins        Feature = 12 // interval joins and as-of joins are kept for a later run, whatever their consumers
 	QuietJumps       Feature = 12 // on a quiet input, the watermark jumps past windows that have ended by the clock
 	KeptStops        Feature = 12 // a bounded Kafka source keeps its ends across a savepoint
 	OrderedTables    Feature = 12 // the stream of a table join waits for a table from the same database
 	SQLJobs          Feature = 12 // the nodes run jobs from stored plans, with aligned checkpoints
-	FunctionKinds    Feature = 12 // inputs name the kinds of functions that their records have passed
 	OwnPolicies      Feature = 12 // a job that skips records does not skip one whose failure the program has reported
 
 	SQLRebuilds Feature = 13 // a SQL job stores its script, and is rebuilt by a take-over
-	SQLAnyView  Feature = 13 // a plan has arrays, functions that return rows, and parts that its database computes
 
 	ProgramDefaults Feature = 13 // a job names the release whose behaviour its program has
 	QuietRanges     Feature = 13 // the replication slot of a stopped job moves past log that has no changes for the job
@@ -106,27 +101,16 @@ const (
 	ReopenedWindows Feature = 13 // a record suspends its job if it reopens a closed window whose result is in an upsert table
 	ReachedDataTime Feature = 13 // a chain that is split keeps the data time that had reached each operator
 	LargePlans      Feature = 13 // a SQL job may have more operators, states and tables than a program
-	Lanes           Feature = 13 // final() keeps the results of each key in order
 
 	Failover Feature = 14 // work leaves a node that is silent, or that cannot use a disk or a service
 
 	RestoredCopies Feature = 14 // a copy of a job's checkpoint can be restored while that job's record exists
 	EvictedStates  Feature = 14 // the cluster remembers that it has deleted a job's state early, and the job's savepoint
 
-	WaitingJoins   Feature = 14 // a table join can wait for its table
-	ClusterClock   Feature = 14 // rules that count failures measure time with a clock that all nodes share
-	SplitDataTimes Feature = 14 // checkpoints hold the data time of each split
+	WaitingJoins Feature = 14 // a table join can wait for its table
+	ClusterClock Feature = 14 // rules that count failures measure time with a clock that all nodes share
 
-	TypedCauses  Feature = 14 // a SQL job's hold has the parts of its cause
-	NamedLayouts Feature = 14 // a plan names the layouts for large inputs
-	PagedState   Feature = 14 // the operators of an added view keep their state in pages, and a table has parts
-	WiderViews   Feature = 14 // a plan delegates under any settings, inlines the queries of functions, and reads partitions one by one
+	TypedCauses Feature = 14 // a SQL job's hold has the parts of its cause
 
-	WindowSummaries   Feature = 14 // a window function stores summaries of its partitions
-	EndedRollbacks    Feature = 14 // a SQL job whose views have changed does not keep the state that it has taken over
-	RemovedPartitions Feature = 14 // a SQL job removes the rows of a dropped partition without reading its table again
-
-	FileLists Feature = 14 // a checkpoint's manifest lists the files of a chain once
-
-	SQLEvents Feature = 14 // a plan writes each appended row in order, and has first copies, times to live and the time of processing
+	EndedRollbacks Feature = 14 // a SQL job whose views have changed does not keep the state that it has taken over
 )

@@ -9,7 +9,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file applies the defaults that depend on the cluster or on earlier jobs (feature.AutoBackend). Throughout, `submitted` is
+// This file applies the defaults that depend on the cluster or on earlier jobs. Throughout, `submitted` is
 // the specification as the program sent it, and `spec` is its normalized form.
 
 // manyKeyGroups is the default max parallelism of a new job on rocksdb. The number has 30 divisors, so most parallelisms share the

@@ -42,60 +42,6 @@ func normalizeDefinitions(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return nil
 }
 
-// dropWithdrawals removes the settings that make a job withdraw provisional results, hold records back for timers, and pack the
-// values of joins.
-func dropWithdrawals(s *holdfastv1.JobSpec) {
-	for _, o := range s.Operators {
-		if d := o.GetDefinition(); d != nil {
-			d.Withdraws, d.DataTimeLagMs = false, 0
-		}
-		if o != nil {
-			o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool {
-				return d.GetName() == coordinator.WaitingForTimers || d.GetName() == coordinator.HeldValues && o.Definition != nil
-			})
-		}
-	}
-}
-
-// dropDefinitions removes the fields that were introduced with feature.WindowDefinitions.
-func dropDefinitions(s *holdfastv1.JobSpec) {
-	s.MaxIdleLagMs = 0
-	for _, o := range s.Operators {
-		if o == nil {
-			continue
-		}
-		o.Definition = nil
-		o.States = slices.DeleteFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return d.GetName() == coordinator.DataTimers })
-		for _, d := range o.States {
-			if d != nil {
-				d.OnlyIfRestored = false
-			}
-		}
-		for _, in := range o.Inputs {
-			if in != nil {
-				in.Table = false
-			}
-		}
-	}
-}
-
-// KeepUndefined removes the holds, the schemas, the withdrawal settings, or all window and join definitions, from s if the removal makes s
-// equal to the running job's specification. This lets a process that reconnects after a cluster upgrade join its running job,
-// instead of replacing the job with a new version.
-func KeepUndefined(s, running *holdfastv1.JobSpec) *holdfastv1.JobSpec {
-	if coordinator.SameShape(s, running) {
-		return s
-	}
-	earlier := proto.CloneOf(s)
-	for _, drop := range []func(*holdfastv1.JobSpec){dropHolds, dropSchemas, dropWithdrawals, dropDefinitions} {
-		drop(earlier)
-		if coordinator.SameShape(earlier, running) {
-			return earlier
-		}
-	}
-	return s
-}
-
 // DropUnrestored removes from s each state that is marked OnlyIfRestored but has nothing to restore. A program declares such a
 // state only to convert old data. `before` lists the previous job's operators. `dropped` lists the states that the program leaves
 // behind, as in SubmitRequest.

@@ -13,9 +13,6 @@ func TestFullJoin_NeedsVersion12AndItsOwnState(t *testing.T) {
 		o.Definition = &holdfastv1.OperatorDefinition{Kind: holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN, LeftOuter: true, RightOuter: full}
 		return o
 	}
-	if _, e := Normalize(graph(source("a", 1), source("b", 1), join(true)), 11); !strings.Contains(e.GetMessage(), "right_outer needs cluster version 12") {
-		t.Errorf("at version 11 the error is %v, want one that names version 12", e)
-	}
 	if e := CheckDefinition(join(false), join(true)); !strings.Contains(e.GetMessage(), "is now a full outer join") {
 		t.Errorf("a left join becomes a full one with the error %v, want a refusal", e)
 	}

@@ -3,6 +3,7 @@ package jobspec
 import (
 	"testing"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -30,33 +31,21 @@ func graph(operators ...*holdfastv1.Operator) *holdfastv1.JobSpec {
 	return &holdfastv1.JobSpec{Name: "graph", Checkpoint: &holdfastv1.CheckpointConfig{IntervalMs: 1000}, Operators: operators}
 }
 
-func TestNormalize_RecordsMoveFromVersion5(t *testing.T) {
-	const until = "; cluster version 5 does it, but the cluster is at version 4 until all of its nodes are upgraded"
-	const moves = `operator "b" needs records to move between subtasks, which this version does not do: `
-	for name, c := range map[string]struct {
-		spec *holdfastv1.JobSpec
-		at4  string
-	}{
-		"by key at 2": {graph(source("a", 2), step("b", 2, input("a", hash))),
-			moves + "keyBy at a parallelism above 1; use parallelism 1, or declare that the source is partitioned by the key already (co-partitioned)" + until},
-		"by key to more": {graph(source("a", 1), step("b", 4, input("a", hash))),
-			moves + "keyBy at a parallelism above 1; use parallelism 1, or declare that the source is partitioned by the key already (co-partitioned)" + until},
-		"another parallelism": {graph(source("a", 1), step("b", 4, input("a", forward))), moves + "parallelism 4 after 1; give both the same" + until},
-		"two sources":         {graph(source("a", 1), source("c", 1), step("b", 1, input("a", forward), input("c", forward))), moves + "inputs of two sources" + until},
-		"rebalanced": {graph(source("a", 1), step("b", 1, input("a", rebalance))),
-			"PARTITIONING_REBALANCE needs cluster version 5, but the cluster is at version 4 until all of its nodes are upgraded"},
-		"broadcast": {graph(source("a", 1), step("b", 1, input("a", broadcast))),
-			"PARTITIONING_BROADCAST needs cluster version 5, but the cluster is at version 4 until all of its nodes are upgraded"},
+func TestNormalize_RecordsMayMove(t *testing.T) {
+	for name, spec := range map[string]*holdfastv1.JobSpec{
+		"by key at 2":         graph(source("a", 2), step("b", 2, input("a", hash))),
+		"by key to more":      graph(source("a", 1), step("b", 4, input("a", hash))),
+		"another parallelism": graph(source("a", 1), step("b", 4, input("a", forward))),
+		"two sources":         graph(source("a", 1), source("c", 1), step("b", 1, input("a", forward), input("c", forward))),
+		"rebalanced":          graph(source("a", 1), step("b", 1, input("a", rebalance))),
+		"broadcast":           graph(source("a", 1), step("b", 1, input("a", broadcast))),
 	} {
 		t.Run(name, func(t *testing.T) {
-			if _, e := Normalize(c.spec, 4); e.GetMessage() != c.at4 {
-				t.Errorf("at version 4\ngot  %s\nwant %s", e.GetMessage(), c.at4)
-			}
-			s, e := Normalize(c.spec, 5)
+			s, e := Normalize(spec, coordinator.MaxVersion)
 			if e != nil {
-				t.Fatalf("at version 5: %v", e)
+				t.Fatal(e)
 			}
-			if again, e := Normalize(s, 5); e != nil || again.String() != s.String() {
+			if again, e := Normalize(s, coordinator.MaxVersion); e != nil || again.String() != s.String() {
 				t.Errorf("normalizing twice changes the specification: %v", e)
 			}
 		})
@@ -65,7 +54,7 @@ func TestNormalize_RecordsMoveFromVersion5(t *testing.T) {
 
 // A client that says nothing of a partitioning says FORWARD, whatever the parallelism.
 func TestNormalize_ForwardToAnotherParallelismIsRebalanced(t *testing.T) {
-	s, e := Normalize(graph(source("a", 2), step("b", 3, input("a", forward))), 5)
+	s, e := Normalize(graph(source("a", 2), step("b", 3, input("a", forward))), coordinator.MaxVersion)
 	if e != nil || s.Operators[1].Inputs[0].Partitioning != rebalance {
 		t.Fatalf("%v, %v", s, e)
 	}
@@ -97,13 +86,13 @@ func TestNormalize_RefusedGraphs(t *testing.T) {
 		"max parallelism below": {graph(source("a", 1), narrow), `operator "b": max parallelism 4 is not between the parallelism 8 and 32768`},
 	} {
 		t.Run(name, func(t *testing.T) {
-			_, e := Normalize(c.spec, 5)
+			_, e := Normalize(c.spec, coordinator.MaxVersion)
 			if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC || e.GetMessage() != c.want || e.GetMetadata()["field"] == "" {
 				t.Errorf("got  %v\nwant %s", e, c.want)
 			}
 		})
 	}
-	if _, e := Normalize(graph(source("a", 512), step("b", 512, input("a", forward)), source("c", 1), step("d", 511, input("c", hash))), 5); e != nil {
+	if _, e := Normalize(graph(source("a", 512), step("b", 512, input("a", forward)), source("c", 1), step("d", 511, input("c", hash))), coordinator.MaxVersion); e != nil {
 		t.Errorf("a chain of 512 beside a region of 512: %v", e)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -43,13 +44,10 @@ func TestKeepKeyTypes(t *testing.T) {
 }
 
 func TestNormalize_KeyTypes(t *testing.T) {
-	for version, want := range map[uint32]string{3: "", 4: "string"} {
-		s, e := Normalize(keyedBy("string"), version)
-		if e != nil || KeyType(s.Operators[1]) != want {
-			t.Errorf("at version %d: %q, %v", version, KeyType(s.GetOperators()[1]), e)
-		}
+	if s, e := Normalize(keyedBy("string"), coordinator.MaxVersion); e != nil || KeyType(s.Operators[1]) != "string" {
+		t.Errorf("got %v, %v", s, e)
 	}
-	if _, e := Normalize(keyedBy("text"), 4); !strings.Contains(e.GetMessage(), `unknown type "text" of its keys`) {
+	if _, e := Normalize(keyedBy("text"), coordinator.MaxVersion); !strings.Contains(e.GetMessage(), `unknown type "text" of its keys`) {
 		t.Errorf("got %v", e)
 	}
 }

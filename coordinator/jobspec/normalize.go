@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -33,43 +33,7 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 		return nil, invalid("spec", "the request has no job specification")
 	}
 	s := proto.CloneOf(in)
-	if !feature.DeclaredKeyTypes.EnabledAt(version) {
-		// Clients cannot know whether the cluster supports key types. Dropping the types is safe, because clients also work without
-		// them.
-		dropKeyTypes(s)
-	}
-	if !feature.ManagedTopics.EnabledAt(version) {
-		for _, o := range s.Operators {
-			if o.GetSink() != nil {
-				o.Sink.Managed = false // the same
-			}
-		}
-	}
-	if !feature.WatermarkLinks.EnabledAt(version) {
-		for _, o := range s.Operators {
-			if o.GetWatermarks() != nil {
-				o.Watermarks.FollowsSink = "" // also optional: without this setting, the records' timestamps drive event time
-			}
-		}
-	}
-	if !feature.ProgramDefaults.EnabledAt(version) {
-		s.Defaults = "" // also optional: the client follows its own setting
-	}
-	if !feature.Holds.EnabledAt(version) {
-		dropHolds(s) // also optional: without them, only jobs with windows or joins have data time
-	}
-	if !feature.StateSchemas.EnabledAt(version) {
-		dropSchemas(s) // also optional: without schemas, versions are compared only by the types of their states
-	}
-	if !feature.Withdrawals.EnabledAt(version) {
-		dropWithdrawals(s) // also optional: without withdrawals, results are revised but not withdrawn, and the end of the input closes all windows
-	}
-	if !feature.WindowDefinitions.EnabledAt(version) {
-		dropDefinitions(s) // also optional: without definitions, windows and joins work as in earlier releases
-	}
-	if e := checkSince(s, version); e != nil {
-		return nil, e
-	}
+	discardUnknown(s.ProtoReflect())
 	if !jobname.Valid(s.Name) {
 		return nil, invalid("name", fmt.Sprintf("the job name %s must have %s", coordinator.Quote(s.Name), jobname.Rule))
 	}
@@ -92,15 +56,30 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	if e := normalizeOperators(s, version); e != nil {
 		return nil, e
 	}
-	for _, check := range []func(*holdfastv1.JobSpec) *holdfastv1.Error{needsCheckpoints, needsMode, normalizeWatermarks, checkChanges, checkWaitingJoins} {
+	for _, check := range []func(*holdfastv1.JobSpec) *holdfastv1.Error{needsCheckpoints, needsMode, normalizeWatermarks, checkChanges, checkWaitingJoins, needsTimestamps} {
 		if e := check(s); e != nil {
 			return nil, e
 		}
 	}
-	if e := needsTimestamps(s); e != nil && feature.TimedWindows.EnabledAt(version) {
-		return nil, e
-	}
 	return s, nil
+}
+
+// discardUnknown removes the unknown fields of a message at any depth. This node cannot validate them, and newer nodes would act on
+// them. It ignores maps, because no specification has a map of messages.
+func discardUnknown(m protoreflect.Message) {
+	m.SetUnknown(nil)
+	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+		switch {
+		case f.Message() == nil || f.IsMap():
+		case f.IsList():
+			for i := range v.List().Len() {
+				discardUnknown(v.List().Get(i).Message())
+			}
+		default:
+			discardUnknown(v.Message())
+		}
+		return true
+	})
 }
 
 // needsCheckpoints refuses a job that disables checkpoints but depends on them. A job depends on checkpoints for a sink's delivery

@@ -228,14 +228,3 @@ func TestNormalize_OperatorStates(t *testing.T) {
 		})
 	}
 }
-
-func TestNormalize_RecordErrorActionNeedsVersion4(t *testing.T) {
-	s := counterSpec("count")
-	s.RecordErrorAction = holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_SKIP
-	if _, e := Normalize(s, 3); !strings.Contains(e.GetMessage(), "JobSpec.record_error_action needs cluster version 4") {
-		t.Errorf("at version 3: %v", e)
-	}
-	if got, e := Normalize(s, 4); e != nil || got.RecordErrorAction != s.RecordErrorAction {
-		t.Errorf("at version 4: %v, %v", got, e)
-	}
-}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/jobname"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -28,7 +27,7 @@ func normalizeOperators(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error
 		if e := normalizeOperator(o, seen); e != nil {
 			return e
 		}
-		if e := normalizeInputs(o, all, seen, version); e != nil {
+		if e := normalizeInputs(o, all, seen); e != nil {
 			return e
 		}
 		seen[o.Uid] = o
@@ -42,7 +41,7 @@ func normalizeOperators(s *holdfastv1.JobSpec, version uint32) *holdfastv1.Error
 			subtasks += int(o.Parallelism)
 		}
 	}
-	if e := checkChains(s, heads, version); e != nil {
+	if e := checkChains(s, heads); e != nil {
 		return e
 	}
 	if subtasks > coordinator.MaxParallelism {
@@ -104,7 +103,7 @@ func normalizeSource(o *holdfastv1.Operator, field string) *holdfastv1.Error {
 }
 
 // normalizeInputs validates the inputs of an operator.
-func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[string]*holdfastv1.Operator, version uint32) *holdfastv1.Error {
+func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[string]*holdfastv1.Operator) *holdfastv1.Error {
 	field := fmt.Sprintf("operators[%q].inputs", o.Uid)
 	keyType := ""
 	for _, in := range o.Inputs {
@@ -122,7 +121,7 @@ func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[strin
 		if in.KeyType != "" {
 			keyType = in.KeyType
 		}
-		if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && from.Parallelism != o.Parallelism && feature.Exchange.EnabledAt(version) {
+		if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_FORWARD && from.Parallelism != o.Parallelism {
 			in.Partitioning = holdfastv1.Partitioning_PARTITIONING_REBALANCE // Flink's default
 		}
 	}
@@ -130,7 +129,7 @@ func normalizeInputs(o *holdfastv1.Operator, all map[string]bool, seen map[strin
 }
 
 // checkChains refuses a job that needs an exchange between subtasks where none is possible.
-func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32) *holdfastv1.Error {
+func checkChains(s *holdfastv1.JobSpec, heads map[string]string) *holdfastv1.Error {
 	byUID := map[string]*holdfastv1.Operator{}
 	for _, o := range s.Operators {
 		byUID[o.Uid] = o
@@ -138,45 +137,16 @@ func checkChains(s *holdfastv1.JobSpec, heads map[string]string, version uint32)
 			continue
 		}
 		field := fmt.Sprintf("operators[%q].inputs", o.Uid)
-		if !feature.Exchange.EnabledAt(version) {
-			if what := exchanges(o, byUID, heads); what != "" {
-				return invalid(field, fmt.Sprintf("operator %q needs records to move between subtasks, which this version does not do: %s; cluster version %d does it, but the cluster is at version %d until all of its nodes are upgraded", o.Uid, what, feature.Exchange, version))
-			}
-			continue
-		}
 		for _, in := range o.Inputs {
 			if in.Partitioning == holdfastv1.Partitioning_PARTITIONING_CO_PARTITIONED && byUID[heads[o.Uid]].Source == nil {
 				return invalid(field, fmt.Sprintf("operator %q: its input from %q is declared as partitioned by the key already (co-partitioned), which is possible only after a source and at the same parallelism; use KeyBy (key_by)", o.Uid, in.OperatorUid))
 			}
 		}
 	}
-	if !feature.Exchange.EnabledAt(version) {
-		return nil
-	}
 	if n := coordinator.LargestRegion(s); n > coordinator.MaxRegion {
 		return invalid("operators", fmt.Sprintf("%d subtasks of the job exchange records and so restart together, but the limit is %d; lower the parallelism, or make several jobs", n, coordinator.MaxRegion))
 	}
 	return nil
-}
-
-// `exchanges` returns the reason why an operator is not chained to its input, or "" if it is chained.
-func exchanges(o *holdfastv1.Operator, seen map[string]*holdfastv1.Operator, heads map[string]string) string {
-	head := ""
-	for _, in := range o.Inputs {
-		from := seen[in.OperatorUid]
-		if head == "" {
-			head = heads[from.Uid]
-		}
-		switch {
-		case in.Partitioning == holdfastv1.Partitioning_PARTITIONING_HASH && (o.Parallelism > 1 || from.Parallelism > 1):
-			return "keyBy at a parallelism above 1; use parallelism 1, or declare that the source is partitioned by the key already (co-partitioned)"
-		case o.Parallelism != from.Parallelism:
-			return fmt.Sprintf("parallelism %d after %d; give both the same", o.Parallelism, from.Parallelism)
-		case head != heads[from.Uid]:
-			return "inputs of two sources"
-		}
-	}
-	return ""
 }
 
 func unknownInput(uid, from string, exists bool) string {

@@ -6,6 +6,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -34,21 +35,18 @@ func TestElsewhere_Refused(t *testing.T) {
 		},
 		`operator "scorer" has keyed state but no keyed input; put a KeyB`: func(o *holdfastv1.Operator) { o.Inputs[0] = input("a", rebalance) },
 	} {
-		if _, e := Normalize(scored(change), 6); !strings.Contains(e.GetMessage(), want) {
+		if _, e := Normalize(scored(change), coordinator.MaxVersion); !strings.Contains(e.GetMessage(), want) {
 			t.Errorf("got %q, want %q", e.GetMessage(), want)
 		}
 	}
 	same := func(*holdfastv1.Operator) {}
-	if _, e := Normalize(scored(same), 5); !strings.Contains(e.GetMessage(), "Operator.elsewhere needs cluster version 6") {
-		t.Errorf("at version 5: %v", e)
-	}
-	if _, e := Normalize(scored(same), 6); e != nil {
+	if _, e := Normalize(scored(same), coordinator.MaxVersion); e != nil {
 		t.Error(e)
 	}
 }
 
 func TestAttach_ComparesTypesAndNothingElse(t *testing.T) {
-	spec, e := Normalize(scored(func(*holdfastv1.Operator) {}), 6)
+	spec, e := Normalize(scored(func(*holdfastv1.Operator) {}), coordinator.MaxVersion)
 	if e != nil {
 		t.Fatal(e)
 	}

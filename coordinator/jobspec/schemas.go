@@ -29,18 +29,6 @@ func schemasOf(o *holdfastv1.Operator) (schemas []*string) {
 	return schemas
 }
 
-// dropSchemas removes the fields that were introduced with feature.StateSchemas.
-func dropSchemas(s *holdfastv1.JobSpec) {
-	for _, o := range s.Operators {
-		for _, schema := range schemasOf(o) {
-			*schema = ""
-		}
-		if o != nil {
-			o.Schemas = nil
-		}
-	}
-}
-
 // checkSchema describes what is wrong with the schema of a state, or returns "".
 func checkSchema(d Typed) string {
 	if d.GetSchema() == "" {

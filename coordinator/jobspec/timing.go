@@ -50,12 +50,3 @@ func firstUpstream(s *holdfastv1.JobSpec, matches func(*holdfastv1.Operator) boo
 	}
 	return first
 }
-
-// dropHolds removes the field that was introduced with feature.Holds.
-func dropHolds(s *holdfastv1.JobSpec) {
-	for _, o := range s.Operators {
-		if o != nil {
-			o.Hold = nil
-		}
-	}
-}

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -22,12 +22,8 @@ func waitingSpec() *holdfastv1.JobSpec {
 }
 
 func TestWaitingJoin_IsRefusedIfItCouldNotWait(t *testing.T) {
-	version := feature.WaitingJoins.Version()
-	if _, e := Normalize(waitingSpec(), version); e != nil {
+	if _, e := Normalize(waitingSpec(), coordinator.MaxVersion); e != nil {
 		t.Fatal(e.Message)
-	}
-	if _, e := Normalize(waitingSpec(), version-1); !strings.Contains(e.GetMessage(), "waits_for_table needs cluster version 14") {
-		t.Errorf("at version 13 the error is %v", e)
 	}
 	for want, change := range map[string]func(s *holdfastv1.JobSpec){
 		"has no checkpoints": func(s *holdfastv1.JobSpec) { s.Checkpoint.IntervalMs = 0 },

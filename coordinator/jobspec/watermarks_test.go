@@ -47,21 +47,6 @@ func TestWatermarks_Refused(t *testing.T) {
 			t.Errorf("got %q, want %q", e.GetMessage(), c.want)
 		}
 	}
-	if _, e := Normalize(timedSpec(&holdfastv1.WatermarkStrategy{}), 5); !strings.Contains(e.GetMessage(), "needs cluster version 6") {
-		t.Errorf("an older cluster says %q", e.GetMessage())
-	}
-}
-
-// A program cannot know the version of its cluster: what it can do without is left out, what it has asked for is refused.
-func TestWatermarks_BeforeVersion7(t *testing.T) {
-	s, e := Normalize(timedSpec(&holdfastv1.WatermarkStrategy{FollowsSink: "c"}), 6)
-	if e != nil || s.Operators[1].Watermarks.FollowsSink != "" {
-		t.Errorf("a source that follows a sink: %v, %v", s, e)
-	}
-	_, e = Normalize(timedSpec(&holdfastv1.WatermarkStrategy{AlignmentGroup: "a", MaxDriftMs: 5}), 6)
-	if !strings.Contains(e.GetMessage(), "needs cluster version 7") {
-		t.Errorf("an alignment group: %q", e.GetMessage())
-	}
 }
 
 func TestWatermarks_WindowsNeedTimestamps(t *testing.T) {

@@ -21,9 +21,6 @@ func GenerateChain(seed uint64, history bool) job.Case {
 
 func (g *generator) attemptChain(length int) bool {
 	g.chainSettings()
-	if length == 1 && g.oneIn(2) { // few chains meet the rules of this version by chance
-		g.Job.Version = 10
-	}
 	last := g.source("")
 	if Check(g.Case) != nil {
 		return false

@@ -84,7 +84,7 @@ func depth(j job.Job, n job.Node) (most int) {
 func Traits(c job.Case) []string {
 	has := map[string]bool{
 		"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1, "table": c.Job.Table, "latest": c.Job.Latest,
-		fmt.Sprint("version-", c.Job.Version): c.Job.Version > 0, "no-shortcuts": c.Job.NoShortcuts, "small-copy": c.Job.WorkingCopy > 0,
+		"no-shortcuts": c.Job.NoShortcuts, "small-copy": c.Job.WorkingCopy > 0,
 		"small-state": c.Job.StateLimit > 0, "few-key-groups": c.Job.KeyGroups > 0, "large-values": c.Job.Padding > 0,
 	}
 	if in, err := inspect(c); err == nil {

@@ -11,7 +11,7 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
 
-// deployment is a cluster of one version, with the interpreters that connect to it.
+// deployment is a cluster, with the interpreters that connect to it.
 type deployment struct {
 	rig     *Rig
 	cluster *harness.Cluster
@@ -34,8 +34,8 @@ var submissions = [...]string{"", "second", "third", "fourth", "fifth", "sixth"}
 // mostSpare is how many unused processes a deployment keeps for each language.
 const mostSpare = 4
 
-// deploy starts a cluster that stays at a version, or with 0 reaches the newest.
-func (r *Rig) deploy(nodes, version int) *deployment {
+// deploy starts a cluster.
+func (r *Rig) deploy(nodes int) *deployment {
 	d := &deployment{rig: r, shared: map[launch]*interpreter{}, spare: map[launch]chan *interpreter{}}
 	for language := range r.commands {
 		for _, submission := range submissions {
@@ -43,7 +43,6 @@ func (r *Rig) deploy(nodes, version int) *deployment {
 		}
 	}
 	d.cluster = harness.InProcess(r.t, harness.Options{Size: nodes, KeepState: r.Patience, Tune: func(_ harness.Node, cfg *daemon.Config) {
-		cfg.MaxClusterVersion = uint64(version)
 		cfg.Connector.AllowNoLogin = true
 		// The machine is always busy, and nothing but a case's history is to end an attempt.
 		cfg.HeartbeatInterval, cfg.SessionTimeout, cfg.StatusInterval = time.Second, 30*time.Second, 200*time.Millisecond

@@ -13,7 +13,7 @@ func GenerateEnding(seed uint64) job.Case {
 	g := generator{Rand: rand.New(rand.NewPCG(seed, 3)), sparse: true}
 	chain := func() bool { return g.attemptChain(pick(&g, 1, 2, 2, 3)) }
 	for attempt := pick(&g, chain, chain, g.attemptNewest, g.attemptRevisedTable); ; {
-		if attempt() && g.Job.Table && g.Job.Version == 0 && Check(g.Case) == nil {
+		if attempt() && g.Job.Table && Check(g.Case) == nil {
 			g.endings()
 			g.vary()
 			return g.Case
@@ -100,8 +100,6 @@ func endsTime(round job.Round) bool { return round.Event == job.Drain || round.E
 func (in *inspection) checkEnding(i int, round job.Round) error {
 	asOf := slices.ContainsFunc(in.Job.Nodes, func(n job.Node) bool { return n.Kind == job.AsOfJoin })
 	switch {
-	case (endsTime(round) || round.Event == job.Stop || round.Event == job.DrainDown || in.Job.Latest) && in.Job.Version != 0:
-		return errors.New("it needs cluster version 13")
 	case round.Event == job.Finish && (!keepsWindows(in.Job) || in.newcomers || asOf):
 		return errors.New("the end of the input closes its windows, or does not wait for a table or a partition without records")
 	case round.Event == job.Drain && !keepsWindows(in.Job) && (i < len(in.Rounds)-1 || len(round.Records) > 0):

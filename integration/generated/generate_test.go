@@ -24,7 +24,7 @@ func TestGenerate_HasEveryTrait(t *testing.T) {
 	missing := strings.Fields(`asOfJoin by-count change dead-letter down fail filter hasty intervalJoin kill kill-node late-output lateness map
 		own-policy parallel pause rebalance refused rekey release rescale retry running sessions skip sliding split stragglers strict tableJoin
 		timeout timers union window windowJoin async distinct distinct-to-topic lag top
-		few-key-groups large-values no-shortcuts small-copy small-state version-10 version-11`)
+		few-key-groups large-values no-shortcuts small-copy small-state`)
 	for seed := uint64(0); seed < 200 && len(missing) > 0; seed++ {
 		traits := Traits(Generate(seed, true))
 		missing = slices.DeleteFunc(missing, func(trait string) bool { return slices.Contains(traits, trait) })
@@ -37,7 +37,7 @@ func TestGenerate_HasEveryTrait(t *testing.T) {
 func TestGenerateChain_HasEveryTrait(t *testing.T) {
 	missing := strings.Fields(`asOfJoin change down early files filter final intervalJoin kill late-output lateness left newcomers pause rebalance rekey
 		release rescale results-as-rows sessions sliding split stragglers strict table tableJoin three-deep union windowJoin distinct top
-		held-async held-lag held-running held-tally held-timeout held-timers held-window timers-after-final version-10 version-11`)
+		held-async held-lag held-running held-tally held-timeout held-timers held-window timers-after-final`)
 	for seed := uint64(0); seed < 200 && len(missing) > 0; seed++ {
 		traits := Traits(GenerateChain(seed, true))
 		missing = slices.DeleteFunc(missing, func(trait string) bool { return slices.Contains(traits, trait) })

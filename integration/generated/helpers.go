@@ -20,7 +20,7 @@ func ForHelpers(c job.Case) job.Case {
 			n.Fails, n.Once, n.Policy, n.Delay = 0, false, "", 0
 		}
 		c.Job.Latest = false
-		c.Job.Version, c.Job.WorkingCopy, c.Job.StateLimit, c.Job.KeyGroups, c.Job.Padding = 0, 0, 0, 0, 0
+		c.Job.WorkingCopy, c.Job.StateLimit, c.Job.KeyGroups, c.Job.Padding = 0, 0, 0, 0
 		c.Job.NoShortcuts = false
 		for i, round := range c.Rounds {
 			c.Rounds[i] = job.Round{Records: round.Records}
@@ -44,7 +44,7 @@ func (r *Rig) RunHelper(c job.Case, language string) []string {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	p, err := r.deployments[0]().sharedInterpreter(launch{language: language})
+	p, err := r.nodes.sharedInterpreter(launch{language: language})
 	if err != nil {
 		return []string{err.Error()}
 	}

@@ -63,25 +63,5 @@ func (in *inspection) checkHolds(n job.Node, from stream) error {
 	return nil
 }
 
-// checkVersion refuses what a cluster without withdrawals cannot do. Such a cluster only repeats the result of a single window.
-func (in *inspection) checkVersion(n job.Node) error {
-	j := &in.Job
-	switch {
-	case n.Full && j.Version != 0:
-		return errors.New("it needs cluster version 12")
-	case j.Withdraws():
-		return nil
-	case n.Kind == job.Final || n.Kind == job.Timeout || builtIntoNodes(n):
-		return errors.New("it needs cluster version 11")
-	case !j.Changes(n.ID):
-		return nil
-	case n.Kind == job.Map || n.Kind == job.Split:
-		return nil
-	case n.Kind != job.Window || j.Provisional(n.In[0]) || n.LateOutput || j.Files || n.Gap > 0 && !n.Replaces:
-		return errors.New("its results are right only with withdrawals")
-	}
-	return nil
-}
-
 // builtIntoNodes reports whether only the Go engine has a node's operator.
 func builtIntoNodes(n job.Node) bool { return n.Kind == job.Distinct || n.Aggregate == "top" }

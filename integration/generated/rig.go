@@ -14,7 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/integration/harness"
 )
 
-// Rig is a Kafka and a cluster of each version in this process, on which any number of cases run at a time.
+// Rig is a Kafka and a cluster in this process, on which any number of cases run at a time.
 type Rig struct {
 	// Patience is how long a case waits for a job that makes no progress.
 	Patience time.Duration
@@ -29,8 +29,7 @@ type Rig struct {
 	querying sync.Mutex
 
 	commands map[string][]string
-	// deployments return the cluster of each version, and start it at the first call.
-	deployments map[int]func() *deployment
+	nodes    *deployment
 }
 
 // noShortcuts is the end of the name of each job that runs without speed shortcuts.
@@ -39,7 +38,7 @@ const noShortcuts = "-plain"
 // NewRig builds the interpreters of some languages and starts the nodes. All of it ends with the test.
 func NewRig(t testing.TB, nodes int, languages ...string) *Rig {
 	t.Helper()
-	r := &Rig{t: t, Patience: harness.Patience(), commands: map[string][]string{}, deployments: map[int]func() *deployment{}}
+	r := &Rig{t: t, Patience: harness.Patience(), commands: map[string][]string{}}
 	// The nodes read these variables, and the interpreters inherit them.
 	t.Setenv("HOLDFAST_TEST_INVARIANTS", "1")
 	t.Setenv("HOLDFAST_TEST_NO_SHORTCUTS", noShortcuts)
@@ -56,10 +55,7 @@ func NewRig(t testing.TB, nodes int, languages ...string) *Rig {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.producer.Close)
-	for _, version := range append([]int{0}, olderVersions...) {
-		r.deployments[version] = sync.OnceValue(func() *deployment { return r.deploy(nodes, version) })
-	}
-	r.deployments[0]()
+	r.nodes = r.deploy(nodes)
 	return r
 }
 

@@ -79,9 +79,6 @@ func inspect(c job.Case) (*inspection, error) {
 	if c.Job.Table && c.Job.Files || c.Job.Latest && !c.Job.Table || c.Job.Hasty && c.Job.Strict || c.Job.Padding > 0 && c.Job.Backend == "memory" {
 		return nil, errors.New("its settings contradict each other")
 	}
-	if c.Job.Version != 0 && !slices.Contains(olderVersions, c.Job.Version) {
-		return nil, fmt.Errorf("its cluster version must be 0 or one of %v, got %d", olderVersions, c.Job.Version)
-	}
 	type partition struct {
 		source string
 		index  int
@@ -185,7 +182,7 @@ func (in *inspection) checkNode(n job.Node, streams map[string]stream) (stream, 
 	}
 	from.held = from.held || in.Job.Holds(n)
 	return in.output(n, from), errors.Join(
-		in.checkInput(n, from), in.checkFailures(n, from), in.checkRevisions(n, from), in.checkHolds(n, from), in.checkVersion(n))
+		in.checkInput(n, from), in.checkFailures(n, from), in.checkRevisions(n, from), in.checkHolds(n, from))
 }
 
 // output returns what is certain about the items that a node emits.

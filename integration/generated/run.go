@@ -45,7 +45,7 @@ func (r *Rig) Run(c job.Case, language string) (problems []string) {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	x := &run{Rig: r, deployment: r.deployments[c.Job.Version](), Case: c, launch: launch{language: language}, want: want, written: map[string][]int64{}}
+	x := &run{Rig: r, deployment: r.nodes, Case: c, launch: launch{language: language}, want: want, written: map[string][]int64{}}
 	x.request = job.Request{Name: r.name(language), Job: c.Job, Brokers: r.brokers()}
 	if c.Job.NoShortcuts {
 		x.request.Name += noShortcuts

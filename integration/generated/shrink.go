@@ -120,7 +120,6 @@ func simplerHistory(c job.Case) iter.Seq[job.Case] {
 func simplerSettings(c job.Case) iter.Seq[job.Case] {
 	changes := []func(*job.Case){
 		func(c *job.Case) { c.Job.Parallelism = 1 },
-		func(c *job.Case) { c.Job.Version = 0 },
 		func(c *job.Case) { c.Job.NoShortcuts = false },
 		func(c *job.Case) { c.Job.WorkingCopy = 0 },
 		func(c *job.Case) { c.Job.StateLimit = 0 },

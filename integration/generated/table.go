@@ -28,7 +28,7 @@ func (x *run) createTable() error {
 	if !x.Job.Table {
 		return nil
 	}
-	table := &job.Table{URL: x.postgres, Name: strings.ReplaceAll(x.request.Name, "-", "_"), Key: []string{"node", "key", "tag"}, Final: x.Job.Withdraws()}
+	table := &job.Table{URL: x.postgres, Name: strings.ReplaceAll(x.request.Name, "-", "_"), Key: []string{"node", "key", "tag"}, Final: true}
 	if x.Job.Latest {
 		table.Key, table.Final = table.Key[:2], false
 	}

@@ -4,14 +4,8 @@ import (
 	"github.com/holdfast-io/holdfast/integration/generated/reference"
 )
 
-// olderVersions are the cluster versions, besides the newest, on which cases run.
-var olderVersions = []int{10, 11}
-
-// vary chooses the settings that change the path through an engine: the cluster version, the limits and the shortcuts.
+// vary chooses the settings that change the path through an engine: the limits and the shortcuts.
 func (g *generator) vary() {
-	if g.Job.Version == 0 {
-		g.try(func() { g.Job.Version = pick(g, 0, 0, 0, 10, 10, 11) }) // the rules often refuse 10
-	}
 	g.Job.NoShortcuts = g.oneIn(3)
 	g.Job.WorkingCopy = pick(g, 0, 0, 1<<10, 4<<10)
 	g.Job.KeyGroups = pick(g, 0, 0, 0, 3, 7)

@@ -102,22 +102,15 @@ func ofOldSink(connector string, properties map[string]string) *holdfastv1.SinkT
 	return nil
 }
 
-// DropFunctionKinds removes the kinds of functions from a job's specification.
-func DropFunctionKinds(spec *holdfastv1.JobSpec) {
+// Drop removes what never tells two jobs apart from a job's specification: the traits, which follow from the rest, and the kinds of
+// functions, which older clients do not send.
+func Drop(spec *holdfastv1.JobSpec) {
 	for _, o := range spec.GetOperators() {
 		for _, in := range o.GetInputs() {
 			if in != nil {
 				in.Functions = nil
 			}
 		}
-	}
-}
-
-// Drop removes what never tells two jobs apart from a job's specification: the traits, which follow from the rest, and the kinds of
-// functions, which older clients do not send.
-func Drop(spec *holdfastv1.JobSpec) {
-	DropFunctionKinds(spec)
-	for _, o := range spec.GetOperators() {
 		if o.GetSource() != nil {
 			o.Source.Traits = nil
 		}

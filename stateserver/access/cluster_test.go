@@ -112,19 +112,6 @@ func TestNode_ThatWaitsToJoinReadsNoSavepoint(t *testing.T) {
 		&holdfastv1.ReadSnapshotRequest{Path: path, OperatorUid: "counter", StateName: "count"})
 }
 
-func TestSetRules_WaitsForTheUpgradeOfAllNodes(t *testing.T) {
-	t.Parallel()
-	most := uint64(6)
-	r := newRig(t, 1, func(_ harness.Node, cfg *daemon.Config) { cfg.MaxClusterVersion = most })
-	r.admin().refused(t, codes.FailedPrecondition, "rules need cluster version 7, but the cluster is at version 6", setRules, change(0, false, grant("client", access.Administer, "*")))
-	most = 0
-	r.Restart(0)
-	r.Until("rules are taken", func() error {
-		_, err := r.admin().call(t, setRules, change(0, false, grant("client", access.Administer, "*")))
-		return err
-	})
-}
-
 func TestTrialCluster_IsOpenUntilItsFirstRule(t *testing.T) {
 	t.Parallel()
 	if harness.AllTLS() {

@@ -27,8 +27,6 @@ type Config struct {
 	// CaughtUp, with the same timeout as a worker's stream, and returns an error if it times out.
 	CaughtUp      <-chan struct{}
 	AwaitCaughtUp func(ctx context.Context) *holdfastv1.Error
-	// ClusterVersion returns the cluster version. If the version is about to be raised, ClusterVersion first waits for the raise.
-	ClusterVersion func(ctx context.Context) (uint32, *holdfastv1.Error)
 	// NeedsOf returns the secrets and locations that a node would use to publish a sink.
 	NeedsOf func(*holdfastv1.SinkSpec) connector.Needs
 	// NeedsOfSlot returns those that the leader would use for the replication slot of a source. It may be nil.

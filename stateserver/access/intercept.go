@@ -79,7 +79,7 @@ func (g *Guard) awaitRules(ctx context.Context, name string, m method) *holdfast
 		switch e := g.node.NotMember(); {
 		case e != nil:
 			return e
-		case isWorker(name):
+		case IsWorker(name):
 			return g.cfg.AwaitCaughtUp(ctx)
 		case m.alone == withoutLeader && g.node.LeaderID() == "":
 			return nil

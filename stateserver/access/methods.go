@@ -100,8 +100,8 @@ var methods = map[string]method{
 	holdfastv1.AccessService_SetRules_FullMethodName: {role: Administer, audited: true},
 }
 
-// isWorker reports whether a call is the stream of a process that works for a job.
-func isWorker(name string) bool {
+// IsWorker reports whether a call is the stream of a process that works for a job.
+func IsWorker(name string) bool {
 	return name == holdfastv1.OperatorService_Run_FullMethodName || name == simplev1.SimpleService_Run_FullMethodName ||
 		name == simplev1.DeliveryService_Deliver_FullMethodName
 }

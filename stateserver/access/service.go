@@ -11,7 +11,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -78,9 +77,6 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	if err != nil {
 		return nil, failure.InvalidRequest("rules", err.Error())
 	}
-	if e := s.checkVersion(ctx, next); e != nil {
-		return nil, failure.Status(e)
-	}
 	before, e := s.committed(ctx)
 	if e != nil {
 		return nil, failure.Status(e)
@@ -105,20 +101,6 @@ func (s *service) SetRules(ctx context.Context, r *holdfastv1.SetRulesRequest) (
 	}
 	set := &holdfastv1.Rules{Revision: next.Revision + 1, Grants: next.Grants, Secrets: next.Secrets, Places: next.Places}
 	return &holdfastv1.SetRulesResponse{Rules: set, Warnings: s.secretsInUse(set)}, nil
-}
-
-// checkVersion refuses rules while some node might be too old to understand the rules, because that node would let everybody in.
-func (s *service) checkVersion(ctx context.Context, r *holdfastv1.Rules) *holdfastv1.Error {
-	needed := feature.AccessRules
-	if len(r.Places) > 0 {
-		needed = feature.Connectors
-	}
-	v, e := s.g.cfg.ClusterVersion(ctx)
-	if e != nil || needed.EnabledAt(v) {
-		return e
-	}
-	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		fmt.Sprintf("these rules need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", needed, v))
 }
 
 // locksOut returns the reason for refusing otherwise valid rules that would lock users out, or "" if there is no such reason.

@@ -111,7 +111,7 @@ func (s *stream) review(changed bool) *holdfastv1.Error {
 		c.id = id
 		c.mu.Unlock()
 	}
-	expires := id.Source != ByCertificate && !id.Expires.IsZero() && !isWorker(s.name)
+	expires := id.Source != ByCertificate && !id.Expires.IsZero() && !IsWorker(s.name)
 	if expires && time.Now().After(id.Expires) {
 		return hasExpired(id.Expires)
 	}

@@ -5,12 +5,9 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
-	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
 
 // Agents are non-voting members that manage their own membership. They join when they start, leave when they stop, and are removed
@@ -18,10 +15,6 @@ import (
 
 // AddAgent adds an agent to the cluster. It runs on the leader.
 func (s *Services) AddAgent(ctx context.Context, r *internalv1.JoinRequest) error {
-	if v := s.node.ClusterVersion(); !feature.Agents.EnabledAt(v) {
-		return failure.Status(refuse(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED, r.NodeId,
-			fmt.Sprintf("agents need cluster version %d, but the cluster is at %d; the version rises when all voters run this release", feature.Agents, v)))
-	}
 	c := &clusterService{s: s}
 	if err := s.node.AddAgent(ctx, r.NodeId, r.Name, r.PeerAddress, c.nameOf); err != nil {
 		return memberError(fmt.Sprintf("the leader %s did not accept agent %s at %s", s.node.Name(), r.Name, r.PeerAddress), err, "node", r.NodeId, "address", r.PeerAddress)

@@ -44,7 +44,7 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, requ
 		// State that the other job had already dropped from its own restore point need not be restored.
 		allow := from.AllowNonRestoredState || i > 0
 		reader := snapshots.OfJob(snap, nil)
-		if e := cmp.Or(reader.CheckFits(spec, allow, s.node.ClusterVersion()), reader.CheckFields(spec, allow, request.DroppedStates)); e != nil {
+		if e := cmp.Or(reader.CheckFits(spec, allow), reader.CheckFields(spec, allow, request.DroppedStates)); e != nil {
 			e.Message = "the job cannot continue job " + coordinator.Quote(snap.JobName) + " (" + id + "): " + e.Message
 			return nil, nil, e
 		}
@@ -101,7 +101,7 @@ func (s *Services) fitsLast(ctx context.Context, c *internalv1.SubmitJob, last *
 	if continues == "" || last == nil || e != nil {
 		return e
 	}
-	e = snapshots.CheckContinues(s.toContinue(last), c.Spec, c.DroppedStates, c.SpecVersion)
+	e = snapshots.CheckContinues(s.toContinue(last), c.Spec, c.DroppedStates)
 	if e.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE && c.Restore.GetFrom().GetAllowNonRestoredState() {
 		return nil
 	}

@@ -98,9 +98,6 @@ func knownVersion(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv
 			continue
 		}
 		kept := jobspec.WithDefaultsOf(spec, r, d.Spec)
-		if id == last.Summary.JobId && release == r.Release {
-			kept = jobspec.KeepUndefined(kept, d.Spec)
-		}
 		if coordinator.SameShape(kept, d.Spec) {
 			kept.Defaults = cmp.Or(kept.Defaults, d.Spec.Defaults)
 			return kept

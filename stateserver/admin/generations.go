@@ -8,7 +8,6 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -31,9 +30,6 @@ const maxCompared = 5
 // the two versions differ, and whether the new one can continue from the live job's state.
 func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob, r *holdfastv1.SubmitRequest) (*internalv1.CommandResult, error) {
 	command := &internalv1.Command{Command: &internalv1.Command_SubmitJob{SubmitJob: c}}
-	if !feature.TakeOver.EnabledAt(c.SpecVersion) {
-		return j.propose(ctx, command)
-	}
 	c.Release, c.ReplacesGeneration, c.Fresh, c.DroppedStates = r.Release, r.ReplacesGeneration, r.Fresh, r.DroppedStates
 	c.StandsBy, c.OwnParallelism = r.StandsBy, r.OwnParallelism
 	c.NoTakeOver, c.User = access.NoTakeOver(ctx, c.Spec.Name), access.User(ctx)
@@ -48,7 +44,7 @@ func (j *jobService) submitVersion(ctx context.Context, c *internalv1.SubmitJob,
 			if c.Difference == "" {
 				c.Difference = "another release, with an equal specification"
 			}
-			c.Unfit = snapshots.CheckContinues(j.s.toContinue(cur), c.Spec, r.DroppedStates, c.SpecVersion)
+			c.Unfit = snapshots.CheckContinues(j.s.toContinue(cur), c.Spec, r.DroppedStates)
 		} else if e := j.s.fitsLast(ctx, c, cur); e != nil {
 			return nil, failure.Status(e)
 		}
@@ -100,7 +96,7 @@ func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescr
 	if err := was.CheckDroppedStates(cur); err != nil {
 		return coordinator.Failure(incompatible, err.Error(), "job_id", cur.Summary.JobId)
 	}
-	e := snapshots.CheckContinues(j.s.toContinue(cur), was.Spec, nil, j.s.node.ClusterVersion())
+	e := snapshots.CheckContinues(j.s.toContinue(cur), was.Spec, nil)
 	if e.GetReason() != incompatible {
 		return nil
 	}

@@ -106,7 +106,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	spec, e := j.s.withTraits(j.s.withDirectory(r.Spec, version), version)
+	spec, e := j.s.withTraits(j.s.withDirectory(r.Spec, version))
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -127,7 +127,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST,
 			fmt.Sprintf("the submission id has %d characters, at most %d are allowed", len(r.SubmissionId), link.MaxIDBytes), "field", "submission_id"))
 	}
-	warnings, e := output.CheckProperties(spec, version)
+	warnings, e := output.CheckProperties(spec)
 	if e == nil {
 		e = j.s.checkSinks(ctx, spec, false)
 	}
@@ -152,7 +152,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	restore, was, unread := j.readRestore(ctx, spec, r)
 	restored := spec.Defaults
 	spec.Defaults = own // a job that exists counts before the snapshot
-	kept, err := j.settlePartitioners(ctx, spec, r, version, was)
+	kept, err := j.settlePartitioners(ctx, spec, r, was)
 	if err == nil {
 		err = j.pinSchemas(ctx, spec, r.Release)
 	}
@@ -249,19 +249,14 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	}
 	jobspec.DropUnrestored(spec, was, r.DroppedStates)
 	jobspec.KeepKeyTypes(spec, before, view.KeyTypesOf(id))
-	if view.Has(feature.AutoBackend) {
-		if known := knownVersion(view, spec, r, d); known != nil {
-			return known, before, nil
-		}
-		if predecessor(view, r, restore) != nil {
-			jobspec.InheritKeyGroups(spec, r.Spec, before.Operators)
-		}
+	if known := knownVersion(view, spec, r, d); known != nil {
+		return known, before, nil
 	}
-	if view.Has(feature.LiveRescale) && alive && !r.Fresh {
+	if predecessor(view, r, restore) != nil {
+		jobspec.InheritKeyGroups(spec, r.Spec, before.Operators)
+	}
+	if alive && !r.Fresh {
 		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
-	}
-	if alive && d.GetSummary().GetRelease() == r.Release {
-		spec = jobspec.KeepUndefined(spec, before)
 	}
 	return spec, before, e
 }
@@ -284,10 +279,9 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 }
 
 // settlePartitioners makes sinks keep their previous partitioners. It takes the partitioners from the running job with the same
-// name, or else from the snapshot's operators, or else from the previous job with that name. It sets nothing while the cluster may
-// include older nodes, because such nodes would choose other partitioners for the same submission.
-func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32, was []*holdfastv1.Operator) ([]string, error) {
-	if !feature.SinkPartitioners.EnabledAt(version) || !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
+// name, or else from the snapshot's operators, or else from the previous job with that name.
+func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, was []*holdfastv1.Operator) ([]string, error) {
+	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil
 	}
 	last, err := j.ofLeader(ctx, spec.Name)
@@ -362,7 +356,7 @@ func (j *jobService) Cancel(ctx context.Context, r *holdfastv1.CancelRequest) (*
 	}
 	res, err := j.propose(ctx, &internalv1.Command{Command: &internalv1.Command_CancelJob{CancelJob: &internalv1.CancelJob{
 		JobId: id, RequestId: request, TimeMs: j.s.node.Now().UnixMilli(), Purge: r.Purge || j.s.cfg.KeepState <= 0,
-		ByName: id != r.Job && feature.CancelByName.EnabledAt(j.s.node.ClusterVersion()),
+		ByName: id != r.Job,
 	}}})
 	if err != nil {
 		return nil, err

@@ -2,10 +2,8 @@ package admin
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -27,14 +25,6 @@ func (c *clusterService) SetQuota(ctx context.Context, r *holdfastv1.SetQuotaReq
 	}
 	if err := coordinator.CheckSubject(r.Quota.GetSubject()); err != nil {
 		return nil, failure.InvalidRequest("quota.subject", err.Error())
-	}
-	version, e := c.s.SettledVersion(ctx)
-	if e == nil && !feature.Quotas.EnabledAt(version) {
-		e = coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			fmt.Sprintf("quotas need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.Quotas, version))
-	}
-	if e != nil {
-		return nil, failure.Status(e)
 	}
 	quota := &holdfastv1.Quota{Subject: r.Quota.Subject, LogBytes: r.Quota.LogBytes, StorageBytes: r.Quota.StorageBytes, Subtasks: r.Quota.Subtasks} // without unknown fields
 	if _, err := (&jobService{s: c.s}).propose(ctx, &internalv1.Command{Command: &internalv1.Command_SetQuota{SetQuota: &internalv1.SetQuota{

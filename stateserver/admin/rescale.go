@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -19,10 +18,6 @@ func (j *jobService) Rescale(ctx context.Context, r *holdfastv1.RescaleRequest) 
 	request, err := requestID(r.RequestId)
 	if err != nil {
 		return nil, err
-	}
-	if v := j.s.node.ClusterVersion(); !feature.LiveRescale.EnabledAt(v) {
-		return nil, failure.Status(coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-			fmt.Sprintf("rescaling needs cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.LiveRescale, v)))
 	}
 	for i := 1; ; i++ {
 		c, out, e := j.planRescale(r)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/defaults"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -42,7 +41,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 	spec.Defaults = cmp.Or(spec.Defaults, defaults.JobOfSnapshot(m))
 	s.inheritKeyGroups(spec, request.Spec, r)
 	allow := from.AllowNonRestoredState
-	if e := cmp.Or(r.CheckFits(spec, allow, s.node.ClusterVersion()), r.CheckFields(spec, allow, request.DroppedStates)); e != nil {
+	if e := cmp.Or(r.CheckFits(spec, allow), r.CheckFields(spec, allow, request.DroppedStates)); e != nil {
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
 	}
@@ -61,24 +60,19 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 	}
 	out = &internalv1.Restore{
 		From: from, MetadataSha256: r.SHA256(), CheckpointId: m.CheckpointId,
-		JobId: m.JobId, ClusterId: m.ClusterId, Sinks: m.Sinks, BaseUrl: r.BaseURL(),
+		JobId: m.JobId, ClusterId: m.ClusterId, Sinks: m.Sinks, BaseUrl: r.BaseURL(), Readings: m.Readings,
 	}
 	if m.Kind == holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT {
 		out.OwnerJobId = m.JobId
-		out.Copied = feature.RestoredCopies.EnabledAt(s.node.ClusterVersion()) && s.isCopy(r.BaseURL(), m.JobId)
-	}
-	if feature.Readings.EnabledAt(s.node.ClusterVersion()) {
-		out.Readings = m.Readings
+		out.Copied = s.isCopy(r.BaseURL(), m.JobId)
 	}
 	seen := map[string]string{}
 	for _, o := range m.Operators {
 		was, seen[o.Operator.Uid] = append(was, o.Operator), o.KeyType
 	}
-	if feature.RecordedKeyTypes.EnabledAt(s.node.ClusterVersion()) {
-		out.KeyTypes = coordinator.RestoredKeyTypes(was, spec.Operators, seen)
-	}
+	out.KeyTypes = coordinator.RestoredKeyTypes(was, spec.Operators, seen)
 	for _, o := range spec.Operators {
-		restoreProgress(out, r.Operator(o.Uid), coordinator.EventTime(spec), s.node.ClusterVersion())
+		restoreProgress(out, r.Operator(o.Uid), coordinator.EventTime(spec))
 		if o.Source == nil {
 			continue
 		}
@@ -104,36 +98,24 @@ func (s *Services) isCopy(url, owner string) bool {
 }
 
 // restoreProgress adds the event time and the totals of a snapshot's operator to a restore point.
-func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eventTime bool, cluster uint32) {
+func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eventTime bool) {
 	uid := o.GetOperator().GetUid()
 	if at := o.GetWatermarkMs(); at != 0 && eventTime {
-		t := &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: at}
-		if feature.DataTime.EnabledAt(cluster) {
-			t.DataTimeMs, t.Reached = o.DataTimeMs, o.Reached
-		}
-		to.Times = append(to.Times, t)
+		to.Times = append(to.Times, &internalv1.RestoredTime{OperatorUid: uid, WatermarkMs: at, DataTimeMs: o.DataTimeMs, Reached: o.Reached})
 	}
-	if o == nil || !feature.DataTime.EnabledAt(cluster) {
+	if o == nil {
 		return
 	}
 	if o.Totals != nil {
-		if !feature.WaitingJoins.EnabledAt(cluster) {
-			o.Totals.Unmatched = 0
-		}
 		to.Totals = append(to.Totals, coordinator.BoundTotals([]*holdfastv1.OperatorTotals{o.Totals}, []string{uid})...)
 	}
 	if o.ClosedThroughMs == nil {
 		return
 	}
-	closed := &holdfastv1.ClosedWindows{OperatorUid: uid, ThroughMs: *o.ClosedThroughMs}
-	to.ClosedWindows = append(to.ClosedWindows, closed)
-	if feature.QuietJumps.EnabledAt(cluster) {
-		closed.JumpedToMs = o.JumpedToMs
-	}
-	if feature.Withdrawals.EnabledAt(cluster) {
-		closed.UnstampedThroughMs = o.UnstampedThroughMs
-		coordinator.NoteUnstamped(to, o.Operator)
-	}
+	to.ClosedWindows = append(to.ClosedWindows, &holdfastv1.ClosedWindows{
+		OperatorUid: uid, ThroughMs: *o.ClosedThroughMs, JumpedToMs: o.JumpedToMs, UnstampedThroughMs: o.UnstampedThroughMs,
+	})
+	coordinator.NoteUnstamped(to, o.Operator)
 }
 
 func units(sinks []*holdfastv1.SinkSnapshot) (n int) {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -30,7 +29,7 @@ func (j *jobService) readRestore(ctx context.Context, spec *holdfastv1.JobSpec, 
 		}
 		return r, was, nil
 	}
-	if from.Path == "" && feature.KeptState.EnabledAt(j.s.node.ClusterVersion()) {
+	if from.Path == "" {
 		return &internalv1.Restore{From: &holdfastv1.RestoreFrom{AllowNonRestoredState: from.AllowNonRestoredState}}, nil, nil
 	}
 	path, e := jobspec.Directory(from.Path)

@@ -11,7 +11,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/defaults"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -20,7 +19,6 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/output"
-	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
 
 // ResolveSink implements holdfastv1.JobService.
@@ -47,7 +45,7 @@ func (j *jobService) RedirectSink(ctx context.Context, r *holdfastv1.RedirectSin
 	if err != nil {
 		return nil, err
 	}
-	spec, e := redirected(r, old, j.s.node.ClusterVersion())
+	spec, e := redirected(r, old)
 	if e == nil {
 		e = j.s.renewTraits(spec)
 	}
@@ -110,7 +108,7 @@ func (j *jobService) sinkSpec(ctx context.Context, job, sink string) (k *holdfas
 }
 
 // `redirected` returns the sink k with the request's changes applied.
-func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, version uint32) (*holdfastv1.SinkSpec, *holdfastv1.Error) {
+func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec) (*holdfastv1.SinkSpec, *holdfastv1.Error) {
 	invalid := func(field, format string, args ...any) *holdfastv1.Error {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, fmt.Sprintf(format, args...), "field", field)
 	}
@@ -139,7 +137,7 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec, versi
 	if e := jobspec.CheckPublished(k); e != nil {
 		return nil, e
 	}
-	if _, err := output.CheckSink(k, version); err != nil {
+	if _, err := output.CheckSink(k); err != nil {
 		return nil, invalid("properties", "%s", err)
 	}
 	return k, nil
@@ -157,9 +155,6 @@ func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.Sink
 
 // admitSnapshotSinks checks the sinks that a job takes over from a snapshot. A plain Kafka sink that is taken over needs no grant.
 func (s *Services) admitSnapshotSinks(ctx context.Context, job string, m *holdfastv1.CheckpointMetadata) *holdfastv1.Error {
-	if v := s.node.ClusterVersion(); metadata.HasGatheredOrPacked(m) && !feature.Packs.EnabledAt(v) {
-		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED, fmt.Sprintf("its sinks need cluster version %d, but the cluster is at version %d", feature.Packs, v))
-	}
 	for _, x := range m.Sinks {
 		if e := s.renewTraits(x.Spec); e != nil {
 			return e

@@ -111,7 +111,7 @@ func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec, probe
 	if e != nil {
 		return failure.Status(e)
 	}
-	spec, e := s.withTraits(s.withDirectory(submitted, version), version)
+	spec, e := s.withTraits(s.withDirectory(submitted, version))
 	if e == nil {
 		spec, e = jobspec.Normalize(spec, version)
 	}

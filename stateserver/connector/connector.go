@@ -40,8 +40,6 @@ type Spec struct {
 	Serves bool
 	// Temporary is set for the source of a bare SELECT, which must leave nothing in its database.
 	Temporary bool
-	// RemovesPartitions reports whether every node can remove the rows of a partition from a SQL job's copy of a table. It may be nil.
-	RemovesPartitions func() bool
 }
 
 // Recomputing limits the work that the recomputed views of a SQL job cause in their database.

@@ -215,6 +215,9 @@ func (c Config) validate() error {
 	for _, conflict := range config.CheckNode(c.settings()) {
 		errs = append(errs, conflict)
 	}
+	if c.MaxClusterVersion != 0 && c.MaxClusterVersion < uint64(coordinator.ServedVersion) {
+		errs = append(errs, fmt.Errorf("max-cluster-version must be at least %d, got %d", coordinator.ServedVersion, c.MaxClusterVersion))
+	}
 	if c.HeartbeatInterval <= 0 {
 		errs = append(errs, errors.New("heartbeat-interval must be greater than 0"))
 	}
@@ -228,7 +231,7 @@ func (c Config) validate() error {
 func (c Config) versions() coordinator.Versions {
 	v := coordinator.Supported()
 	if c.MaxClusterVersion != 0 && c.MaxClusterVersion < uint64(v.Max) {
-		v.Max = max(uint32(c.MaxClusterVersion), v.Min)
+		v.Max = uint32(c.MaxClusterVersion)
 	}
 	return v
 }

@@ -111,6 +111,8 @@ func (p *httpPort) ready() (string, error) {
 		return "", errors.New("this node is starting: it reads its log")
 	case s.AwaitsOthers():
 		return allWell + ": this node has found no leader since its start, and waits for the other nodes; /readyz/serving says whether it can serve", nil
+	case s.AwaitsUpgrades():
+		return allWell + ": this node waits for the other nodes to start with this release; /readyz/serving says whether it can serve", nil
 	}
 	return allWell, s.Ready()
 }

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -74,20 +73,13 @@ func (h *State) Cut(st backend.State, r *Ready) *holdfastv1.Error {
 		}
 		now := h.m.node.Now()
 		ack.UploadedBytes, ack.TimeMs, ack.Times = newBytes(handles), now.UnixMilli(), r.Times(now)
-		if base != nil && h.m.sharesFiles() {
+		if base != nil {
 			handles, ack.Runs = coordinator.ShortenHandles(handles, base.Handles)
 			h.uploadEarly(ctx, st, r.Token)
 		}
 		h.ack(ctx, ack, handles)
 	})
 	return nil
-}
-
-// sharesFiles reports whether the cluster version has feature.SharedFiles, which allows shortened acks and uploads between
-// checkpoints.
-func (m *States) sharesFiles() (yes bool) {
-	m.node.Read(func(view *coordinator.View, _ *keyed.Store) { yes = view.Has(feature.SharedFiles) })
-	return yes
 }
 
 // uploadEarly enables uploads between checkpoints for a state with incremental checkpoints (rule F10).

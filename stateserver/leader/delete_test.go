@@ -77,7 +77,7 @@ func TestDelete_NothingBeforeTheNewestIsSeen(t *testing.T) {
 	}
 	snap, _ := m.SnapshotOf("job", 2)
 	snap.Spec.StateBackend = &holdfastv1.StateBackend{Name: "rocksdb"}
-	if _, err := x.writeCheckpoint(t.Context(), snap, true); !errors.Is(err, storage.ErrNotFound) {
+	if _, err := x.writeCheckpoint(t.Context(), snap); !errors.Is(err, storage.ErrNotFound) {
 		t.Errorf("a checkpoint that lacks a file gets a manifest: %v", err)
 	}
 	put(inherited)

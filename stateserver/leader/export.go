@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -21,18 +20,14 @@ import (
 func (x *Exporter) export(ctx, lead context.Context, t *exportTask, e coordinator.Export) error {
 	began := time.Now()
 	var snap *coordinator.Snapshot
-	var fileLists bool
-	x.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-		snap, _ = view.SnapshotOf(e.JobID, e.CheckpointID)
-		fileLists = view.Has(feature.FileLists)
-	})
+	x.node.Read(func(view *coordinator.View, _ *keyed.Store) { snap, _ = view.SnapshotOf(e.JobID, e.CheckpointID) })
 	if snap == nil {
 		return nil // subsumed in this moment
 	}
 	if e.Savepoint {
 		return x.exportSavepoint(ctx, lead, t, e, snap)
 	}
-	path, err := x.writeCheckpoint(ctx, snap, fileLists)
+	path, err := x.writeCheckpoint(ctx, snap)
 	return x.exported(ctx, t, e, path, err, began)
 }
 
@@ -82,7 +77,7 @@ func exportError(e coordinator.Export, err error) *holdfastv1.Error {
 
 // writeCheckpoint writes the manifest of a checkpoint into the checkpoint's directory. For the memory backend it also writes the
 // state.
-func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapshot, fileLists bool) (url string, err error) {
+func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapshot) (url string, err error) {
 	c := snap.Spec.Checkpoint
 	dir, err := x.directories.Get(ctx, c.Directory)
 	if err != nil {
@@ -91,7 +86,6 @@ func (x *Exporter) writeCheckpoint(ctx context.Context, snap *coordinator.Snapsh
 	to := snapshots.Target{
 		Files: storage.Sub(dir, snap.DirectoryID), Dir: storage.CheckpointDir(snap.Checkpoint.Id),
 		Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT, Cluster: x.node.ClusterID(), Inline: int64(c.InlineThreshold),
-		FileLists: fileLists,
 	}
 	url = storage.JoinURL(to.Files.URL(), to.Dir)
 	if len(snap.Sinks) > 0 && !snap.Moved {

@@ -198,11 +198,14 @@ func (l *Leadership) Run(ctx context.Context) {
 }
 
 // `lead` runs the driver for one term as leader. The driver starts only after this node has applied everything that earlier leaders
-// committed.
+// committed, and the cluster is at a version that this build serves.
 func (l *Leadership) lead(ctx context.Context, changes <-chan struct{}) {
 	term := l.store.Term()
 	if err := l.store.Barrier(ctx); err != nil || l.store.Term() != term {
 		return // the barrier proves leadership only if the term is the same before and after the barrier
+	}
+	if !l.raiseToServed(ctx, term) {
+		return
 	}
 	d := driver.New(l.cfg, l.now())
 	l.setDriver(d, term)
@@ -272,21 +275,14 @@ func (l *Leadership) step() (cmds []*internalv1.Command, pause time.Duration) {
 	pause = leadTick
 	var voters, agents []string
 	if l.store.ClusterVersion() < coordinator.MaxVersion {
-		for _, m := range l.store.Members() {
-			if m.Voter {
-				voters = append(voters, m.ID)
-			} else {
-				agents = append(agents, m.ID)
-			}
-		}
+		voters, agents = l.members()
 	}
 	l.store.Read(func(view *coordinator.View, _ *keyed.Store) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		cmds = l.driver.Step(l.now(), view)
 		if c := l.driver.RaiseVersion(l.now(), view, voters, agents); c != nil {
-			l.log.Info("every voter supports a higher cluster version; raising it",
-				"from", view.ClusterVersion(), "to", c.GetSetClusterVersion().GetVersion())
+			l.logRaise(view, c)
 			cmds = append(cmds, c)
 		}
 		// No event announces that the cluster version can be raised.

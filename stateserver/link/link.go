@@ -44,19 +44,39 @@ func newLocalLink(ctx context.Context, store *raftstore.Store, settle func(uint6
 }
 
 func (l *localLink) send(id uint64, command []byte) error {
+	w := waiting{id: id, refused: l.admit(command)}
+	if w.refused == nil {
+		w.p = l.store.Submit(l.ctx, command)
+	}
 	select {
-	case l.queue <- waiting{id: id, p: l.store.Submit(l.ctx, command)}:
+	case l.queue <- w:
 		return nil
 	case <-l.ctx.Done():
 		return l.ctx.Err()
 	}
 }
 
+// admit is [coordinator.Admit] for this node's own commands. It parses them only while the cluster serves nobody.
+func (l *localLink) admit(command []byte) *holdfastv1.Error {
+	version := l.store.ClusterVersion()
+	if version >= coordinator.ServedVersion {
+		return nil
+	}
+	var c internalv1.Command
+	if err := proto.Unmarshal(command, &c); err != nil {
+		return failure.FromStore(err)
+	}
+	return coordinator.Admit(&c, version)
+}
+
 func (l *localLink) wait(settle func(uint64, Answer)) {
 	for {
 		select {
 		case w := <-l.queue:
-			a := waitAnswer(l.ctx, w.p)
+			a := Answer{Err: w.refused}
+			if w.refused == nil {
+				a = waitAnswer(l.ctx, w.p)
+			}
 			if l.ctx.Err() != nil {
 				return
 			}

@@ -8,22 +8,20 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/defaults"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 )
 
 // CheckProperties returns an error if a sink has properties that would prevent any host from publishing. If a property has no
-// effect, CheckProperties removes that property from the specification and names it in the warnings. `version` is the cluster
-// version, which matters because hosts of earlier builds support fewer properties.
-func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []string, e *holdfastv1.Error) {
+// effect, CheckProperties removes that property from the specification and names it in the warnings.
+func CheckProperties(spec *holdfastv1.JobSpec) (warnings []string, e *holdfastv1.Error) {
 	var wrong []string
 	for _, o := range spec.GetOperators() {
 		if !connector.Published(o.GetSink()) {
 			continue
 		}
-		without, err := CheckSink(o.Sink, version)
+		without, err := CheckSink(o.Sink)
 		if err != nil {
 			wrong = append(wrong, fmt.Sprintf("sink %q: %s", o.Uid, err))
 		}
@@ -40,7 +38,7 @@ func CheckProperties(spec *holdfastv1.JobSpec, version uint32) (warnings []strin
 }
 
 // CheckSink is like [CheckProperties] for a single EXACTLY_ONCE sink.
-func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err error) {
+func CheckSink(k *holdfastv1.SinkSpec) (without []string, err error) {
 	if !coordinator.Gathered(k) {
 		own := connector.WithoutPolicy(k.Properties)
 		if own["format"] != "" {
@@ -49,12 +47,6 @@ func CheckSink(k *holdfastv1.SinkSpec, version uint32) (without []string, err er
 		without, err = kafka.CheckProperties(own)
 	}
 	problems := append([]error{err}, connector.CheckVariables(k.Properties)...)
-	if k.Properties[partitionerProperty] != "" && !feature.SinkPartitioners.EnabledAt(version) {
-		problems = append(problems, fmt.Errorf("the property partitioner needs cluster version %d in an exactly-once sink, but the cluster is at version %d until all of its nodes are upgraded", feature.SinkPartitioners, version))
-	}
-	if (coordinator.Gathered(k) || k.Properties["format"] != "" || len(connector.WithoutPolicy(k.Properties)) < len(k.Properties)) && !feature.Connectors.EnabledAt(version) {
-		problems = append(problems, fmt.Errorf("sinks other than Kafka need cluster version %d, but the cluster is at version %d until all of its nodes are upgraded", feature.Connectors, version))
-	}
 	if len(without) > 0 {
 		k.Properties = maps.Clone(k.Properties)
 		for _, name := range without {

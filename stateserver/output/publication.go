@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -219,10 +218,8 @@ func (w *publication) Published(ctx context.Context, id uint64) error {
 	committed := time.Now()
 	before, _ := w.read()
 	r := &internalv1.RecordSink{What: &internalv1.RecordSink_Published{Published: id}, RejectedRows: w.rejected, DroppedFields: w.dropped}
-	if feature.Packs.EnabledAt(w.p.node.ClusterVersion()) { // the unit may be in a pack when the entry is applied
-		u, _ := w.units.find(ctx, id) // without the hash, only the marker's number is compared
-		r.PublishedSequenceSha256 = u.GetSequenceSha256()
-	}
+	u, _ := w.units.find(ctx, id) // it may be in a pack when the entry is applied; without the hash, only the marker's number is compared
+	r.PublishedSequenceSha256 = u.GetSequenceSha256()
 	if err := w.record(ctx, r); err != nil {
 		return err
 	}

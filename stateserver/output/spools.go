@@ -29,7 +29,6 @@ type Node interface {
 	WaitApplied(ctx context.Context, index uint64) error
 	ReadIndex(ctx context.Context) (uint64, error)
 	Do(ctx context.Context, c *internalv1.Command) (*internalv1.CommandResult, uint64, *holdfastv1.Error)
-	ClusterVersion() uint32
 	Now() time.Time
 	Go(f func())
 }

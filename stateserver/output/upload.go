@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -27,7 +26,7 @@ func (o *Attempt) Ready(checkpoint uint64) {
 			return
 		}
 		var dataTimes map[string]*int64
-		if o.cut == checkpoint && feature.Connectors.EnabledAt(o.spools.node.ClusterVersion()) {
+		if o.cut == checkpoint {
 			dataTimes = o.cutTimes
 		}
 		o.uploads.Begin(o.ctx, checkpoint, func(ctx context.Context) {

@@ -9,7 +9,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -17,8 +16,8 @@ import (
 )
 
 // CheckFits returns an error if a job cannot start from the snapshot. If `allow` is set, the snapshot may contain state that the
-// job lacks. The specification must be normalized for the cluster version.
-func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32) *holdfastv1.Error {
+// job lacks. The specification must be normalized.
+func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool) *holdfastv1.Error {
 	for _, o := range spec.Operators {
 		if e := r.CheckDefinition(o); e != nil && !allow {
 			return e
@@ -37,12 +36,12 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool, cluster uint32)
 		if r.CheckDefinition(spec.Operators[i]) != nil {
 			continue // the operator's keyed state is not restored
 		}
-		restored, e := checkOperator(o, spec.Operators[i], allow, cluster)
+		restored, e := checkOperator(o, spec.Operators[i], allow)
 		if e == nil && restored {
 			e = jobspec.CheckKeyType(keyTypeOf(o), spec.Operators[i])
 		}
 		if e == nil && restored {
-			e = checkKeyGroups(o.Operator, spec.Operators[i], r.ByPartition(uid), chainByPartition(spec.Operators, heads, uid), cluster)
+			e = checkKeyGroups(o.Operator, spec.Operators[i], r.ByPartition(uid), chainByPartition(spec.Operators, heads, uid))
 		}
 		if e != nil {
 			return e
@@ -81,7 +80,7 @@ func hasOperatorState(o *holdfastv1.OperatorSnapshot) bool {
 }
 
 // checkOperatorStates compares an operator's declared operator states with those in the snapshot.
-func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool, cluster uint32) *holdfastv1.Error {
+func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool) *holdfastv1.Error {
 	if e := jobspec.CheckOperatorStateKind(old.Operator, now); e != nil {
 		return e
 	}
@@ -89,11 +88,7 @@ func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Opera
 		i := slices.IndexFunc(now.OperatorStates, func(x *holdfastv1.OperatorStateDescriptor) bool { return x.Name == d.GetName() })
 		switch {
 		case i >= 0:
-			e := jobspec.CheckOperatorStateRestorable(now.Uid, d, now.OperatorStates[i])
-			if e == nil && !feature.StateMigration.EnabledAt(cluster) && newEvolution(operatorLayout(d), operatorLayout(now.OperatorStates[i]), 0, 0) != nil {
-				e = tooEarly("operator state", now.Uid, d.GetName())
-			}
-			if e != nil {
+			if e := jobspec.CheckOperatorStateRestorable(now.Uid, d, now.OperatorStates[i]); e != nil {
 				return e
 			}
 		case !allow && hasOperatorState(old):
@@ -107,23 +102,15 @@ func checkOperatorStates(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Opera
 	return coordinator.CheckRestoredOperatorState(declared, operatorStateBytes(old), old.Operator.GetParallelism(), now.Parallelism)
 }
 
-// tooEarly returns the error for a state whose type or TTL has changed, while some nodes still run a release that cannot convert
-// the state.
-func tooEarly(kind, uid, name string) *holdfastv1.Error {
-	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
-		fmt.Sprintf("%s %q of operator %q has another type or TTL in the snapshot than in the job, which is possible only once every node "+
-			"runs this release", kind, name, uid), "operator_uid", uid, "state_name", name)
-}
-
 func nonRestored(what string, kv ...string) *holdfastv1.Error {
 	return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE,
 		what+"; keep it in the program, or leave its state behind with --allow-non-restored-state (execution.state-recovery.ignore-unclaimed-state)", kv...)
 }
 
 // checkOperator checks an operator against its snapshot, and reports whether the operator's keyed state is restored.
-func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool, cluster uint32) (restored bool, e *holdfastv1.Error) {
+func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, allow bool) (restored bool, e *holdfastv1.Error) {
 	uid := now.Uid
-	if e := checkOperatorStates(old, now, allow, cluster); e != nil {
+	if e := checkOperatorStates(old, now, allow); e != nil {
 		return false, e
 	}
 	for _, d := range old.Operator.GetStates() {
@@ -131,11 +118,7 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 		switch {
 		case i >= 0 && jobspec.IgnoresValues(old.Operator, now, d.GetName()):
 		case i >= 0:
-			e := jobspec.CheckRestorable(uid, d, now.States[i])
-			if e == nil && !feature.StateMigration.EnabledAt(cluster) && NewEvolution(d, now.States[i], 0, 0) != nil {
-				e = tooEarly("state", uid, d.GetName())
-			}
-			if e != nil {
+			if e := jobspec.CheckRestorable(uid, d, now.States[i]); e != nil {
 				return false, e
 			}
 			restored = true
@@ -154,12 +137,9 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 // checkKeyGroups refuses a change that would move keys to other key groups. State that was partitioned by source partition can be
 // redistributed by key hash ([Reader.EntriesFor]). The reverse is impossible, because only the producers know the partition of a
 // key.
-func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition bool, cluster uint32) *holdfastv1.Error {
+func checkKeyGroups(old, now *holdfastv1.Operator, wasByPartition, isByPartition bool) *holdfastv1.Error {
 	what := ""
 	switch {
-	case wasByPartition && !isByPartition && !feature.LeavePartitioning.EnabledAt(cluster):
-		what = "is partitioned by the partition of the source (co-partitioned) in the snapshot, and by the hash of the key in the job, " +
-			"which is possible only once every node runs this release"
 	case wasByPartition:
 		return nil
 	case isByPartition:

@@ -16,7 +16,7 @@ import (
 // CheckContinues returns an error if a new version of a program cannot take over the state of the running one. Every declared state
 // counts, even if it is empty. `dropped` lists the states that may be left behind: UID/NAME, UID/* for all states of an
 // operator, or UID/NAME/FIELD.
-func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cluster uint32) *holdfastv1.Error {
+func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string) *holdfastv1.Error {
 	kept := jobspec.CheckKeptStates(running.GetOperators(), submitted, jobspec.Accepted{Drops: dropped})
 	if kept.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE {
 		return kept // a rollback accepts any loss of state, so a loss must not hide this error
@@ -30,7 +30,7 @@ func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string, cl
 		}
 	}
 	r := &Reader{snap: &metadata.Snapshot{Metadata: m}, heads: coordinator.ChainHeads(operators)}
-	if e := r.CheckFits(submitted, false, cluster); e != nil {
+	if e := r.CheckFits(submitted, false); e != nil {
 		return wouldDrop(e)
 	}
 	return cmp.Or(checkTopics(running, submitted, dropped), kept)

@@ -42,7 +42,7 @@ func TestCheckContinues(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			next := proto.CloneOf(running)
 			c.change(next)
-			e := CheckContinues(running, next, nil, 4)
+			e := CheckContinues(running, next, nil)
 			if e.GetReason() != c.reason {
 				t.Fatalf("it gave %v", e)
 			}
@@ -52,7 +52,7 @@ func TestCheckContinues(t *testing.T) {
 			if !strings.Contains(e.Message, "HOLDFAST_DROP_STATES="+c.drop) {
 				t.Errorf("the message does not say how that is allowed: %s", e.Message)
 			}
-			if e := CheckContinues(running, next, []string{c.drop}, 4); e != nil {
+			if e := CheckContinues(running, next, []string{c.drop}); e != nil {
 				t.Errorf("with %s it is refused, too: %v", c.drop, e)
 			}
 		})
@@ -75,7 +75,7 @@ func TestCheckContinues_APathMayChangeUntilSomethingWasRead(t *testing.T) {
 	} {
 		running := reading("file:///a.zip")
 		ForgetUnread(running, d)
-		e := CheckContinues(running, reading("file:///a.csv"), nil, 4)
+		e := CheckContinues(running, reading("file:///a.csv"), nil)
 		if (e != nil) != refused || refused && (!strings.Contains(e.Message, "reads the path") || strings.Contains(e.Message, "topic")) {
 			t.Errorf("after %v: got %v", d, e)
 		}
@@ -121,7 +121,7 @@ func TestCheckContinues_ComparesFields(t *testing.T) {
 		"another type, the state dropped": {scalar, "add/line", misread, "give the state another name"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := CheckContinues(job(class("qty", "int64")), job(c.now), []string{c.drop}, 12)
+			e := CheckContinues(job(class("qty", "int64")), job(c.now), []string{c.drop})
 			if e.GetReason() != c.reason || !strings.Contains(e.GetMessage(), c.says) {
 				t.Errorf("got %v, want %v with %q", e, c.reason, c.says)
 			}

@@ -44,7 +44,7 @@ func TestOfJob_WithoutACheckpoint(t *testing.T) {
 	w := newWorld(t, rand.New(rand.NewPCG(9, 10)), "memory", 2)
 	w.snap.Checkpoint = &holdfastv1.Checkpoint{}
 	x := OfJob(w.snap, nil)
-	if e := x.CheckFits(w.snap.Spec, false, coordinator.MaxVersion); e != nil {
+	if e := x.CheckFits(w.snap.Spec, false); e != nil {
 		t.Fatalf("the same specification does not fit: %s", e.Message)
 	}
 	for name, change := range map[string]func(o []*holdfastv1.Operator){
@@ -53,7 +53,7 @@ func TestOfJob_WithoutACheckpoint(t *testing.T) {
 	} {
 		spec := proto.CloneOf(w.snap.Spec)
 		change(spec.Operators)
-		if e := x.CheckFits(spec, false, coordinator.MaxVersion); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
+		if e := x.CheckFits(spec, false); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_NON_RESTORED_STATE {
 			t.Errorf("%s is left behind without a word: %v", name, e)
 		}
 	}

@@ -114,9 +114,6 @@ func WriteNative(ctx context.Context, to Target, snap *coordinator.Snapshot, src
 	return writeManifest(ctx, to, snap, src, nativeManifest(snap, to))
 }
 
-// mostRepeatedFiles is the longest list of files that each operator of a chain repeats, so that earlier releases can read small checkpoints.
-const mostRepeatedFiles = 64
-
 // nativeManifest builds the manifest that WriteNative writes, without the output.
 func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMetadata {
 	m := manifestOf(snap, to)
@@ -135,7 +132,7 @@ func nativeManifest(snap *coordinator.Snapshot, to Target) *holdfastv1.Checkpoin
 			id := v.Subtasks[i].ID
 			if x := nativeSnapshot(snap, id, ids, listedBy[id]); x != nil {
 				s.Snapshots = append(s.Snapshots, x)
-				if to.FileLists && len(x.Files) > mostRepeatedFiles {
+				if len(x.Files) > 0 {
 					listedBy[id] = op.Operator.Uid
 				}
 			}

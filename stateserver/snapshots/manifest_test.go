@@ -1,11 +1,11 @@
 package snapshots
 
 import (
+	"bytes"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -29,24 +29,26 @@ func TestManifest_PositionsSayWhatTheyAreOf(t *testing.T) {
 	}
 }
 
-func TestManifest_ListsManyFilesOfAChainOnce(t *testing.T) {
-	for files, wantFormat := range map[int]byte{mostRepeatedFiles: 1, mostRepeatedFiles + 1: 5} {
-		w := newWorld(t, rand.New(rand.NewPCG(1, 2)), "rocksdb", 2)
-		for _, ack := range w.snap.Checkpoint.Acks {
-			for i := range files {
-				path := fmt.Sprintf("shared/%d-%d", ack.SubtaskId, i)
-				ack.Handles = append(ack.Handles, &holdfastv1.StateHandle{Name: fmt.Sprint(i), File: path, Size: 1, Sha256: make([]byte, 32)})
-			}
+func TestManifest_ListsTheFilesOfAChainOnce(t *testing.T) {
+	w := newWorld(t, rand.New(rand.NewPCG(1, 2)), "rocksdb", 2)
+	pathOf := func(subtask uint64) string { return fmt.Sprintf("shared/of-%d", subtask) }
+	for _, ack := range w.snap.Checkpoint.Acks {
+		ack.Handles = append(ack.Handles, &holdfastv1.StateHandle{Name: "file", File: pathOf(ack.SubtaskId), Size: 1, Sha256: make([]byte, 32)})
+	}
+	encoded, err := metadata.Encode(nativeManifest(w.snap, Target{Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT}))
+	require.NoError(t, err)
+	for _, ack := range w.snap.Checkpoint.Acks {
+		if n := bytes.Count(encoded, []byte(pathOf(ack.SubtaskId))); n > 1 {
+			t.Errorf("the file of subtask %d is listed %d times", ack.SubtaskId, n)
 		}
-		to := Target{Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT}
-		want := nativeManifest(w.snap, to)
-		to.FileLists = true
-		encoded, err := metadata.Encode(nativeManifest(w.snap, to))
-		require.NoError(t, err)
-		got, err := metadata.Decode(encoded)
-		require.NoError(t, err)
-		if !proto.Equal(got, want) || encoded[8] != wantFormat {
-			t.Errorf("%d files give format %d and the manifest %v, want format %d and %v", files, encoded[8], got, wantFormat, want)
+	}
+	decoded, err := metadata.Decode(encoded)
+	require.NoError(t, err)
+	for _, o := range decoded.Operators {
+		for _, s := range o.Subtasks {
+			if slices.ContainsFunc(s.Snapshots, func(x *holdfastv1.StateSnapshot) bool { return len(x.Files) == 0 }) {
+				t.Errorf("subtask %d of %s has lost its files", s.Index, o.Operator.Uid)
+			}
 		}
 	}
 }

@@ -183,11 +183,11 @@ func TestOperatorState_TooLarge(t *testing.T) {
 	old.Subtasks[0].OperatorState.GetFile().Size = coordinator.MaxDealtOperatorState + 1
 	now := proto.CloneOf(old.Operator)
 	now.OperatorStates = []*holdfastv1.OperatorStateDescriptor{listState}
-	if e := checkOperatorStates(old, now, true, 4); e != nil {
+	if e := checkOperatorStates(old, now, true); e != nil {
 		t.Fatalf("at the same parallelism: %v", e)
 	}
 	now.Parallelism++
-	if e := checkOperatorStates(old, now, true, 4); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED ||
+	if e := checkOperatorStates(old, now, true); e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_RESTORE_FAILED ||
 		!strings.Contains(e.GetMessage(), "restore it at the parallelism 2 of the snapshot") {
 		t.Fatalf("at another one: %v", e)
 	}

@@ -173,7 +173,7 @@ func TestCheckFits_KeyGroups(t *testing.T) {
 	require.NoError(t, err)
 	defer r.Close()
 	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
-	if e := r.CheckFits(w.snap.Spec, false, 3); e != nil {
+	if e := r.CheckFits(w.snap.Spec, false); e != nil {
 		t.Errorf("the same job: %v", e)
 	}
 	another := &holdfastv1.Operator{Uid: "another", Inputs: w.snap.Spec.Operators[1].Inputs} // which the snapshot does not have
@@ -184,10 +184,7 @@ func TestCheckFits_KeyGroups(t *testing.T) {
 	for _, o := range w.snap.Spec.Operators[1:] {
 		o.Inputs[0].Partitioning = holdfastv1.Partitioning_PARTITIONING_HASH
 	}
-	if e := r.CheckFits(w.snap.Spec, false, 2); e.GetReason() != incompatible {
-		t.Errorf("with nodes that cannot do it: %v", e)
-	}
-	if e := r.CheckFits(w.snap.Spec, false, 3); e != nil {
+	if e := r.CheckFits(w.snap.Spec, false); e != nil {
 		t.Errorf("with KeyBy: %v", e)
 	}
 	if n := r.Partitions(w.snap.Spec, "source"); n != 0 {

@@ -44,8 +44,6 @@ type Target struct {
 	// Inline is the size up to which a subtask's state is stored in the manifest.
 	Inline int64
 	Retry  storage.RetryPolicy
-	// FileLists lets the operators of a chain refer to one list of files, which requires format 5.
-	FileLists bool
 }
 
 // WriteCanonical writes the state of a completed checkpoint in the canonical format, and then the manifest. It holds one block of

@@ -176,7 +176,7 @@ func (r *revision) add(ctx context.Context, order supervisor.Order) {
 		plan.Views(a.Plan)[0].Query.Reasons = []string{order.Excess.Detail}
 	}
 	a.Build.Replaces = order.Replaces
-	a.Paged = hasPages(r.node)
+	a.Paged = true
 	r.additions = append(r.additions, addition{a, order, w.Mode})
 }
 

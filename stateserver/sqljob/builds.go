@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
@@ -62,14 +61,14 @@ func (x *submission) planIndependent(ctx context.Context, next *stored, given jo
 	}
 	views, err := x.planEach(ctx, x.request, false)
 	next.plan = x.graft(plan.NoViews(x.request.GetDatabase(), false), views)
-	if err = cmp.Or(err, x.checkVersion(next.plan)); err == nil && next.script.Text == "" {
+	if err == nil && next.script.Text == "" {
 		return fmt.Errorf("with %s, the job must store its script, but this one is too long or has a secret", independentKey)
 	}
 	return err
 }
 
 func (x *submission) mayGraft(next, earlier *stored) bool {
-	if earlier == nil || earlier != x.before || continues(next.plan, earlier.plan) || !feature.SQLAnyView.EnabledAt(x.node.Link().ClusterVersion()) {
+	if earlier == nil || earlier != x.before || continues(next.plan, earlier.plan) {
 		return false
 	}
 	return troubleOf(x.current) == 0 && !next.bounded() && !earlier.bounded() && next.independent() == earlier.independent() && next.terminal() == nil

@@ -5,34 +5,24 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// chooseLayouts names the layouts for large inputs in a plan, once all nodes know them, and returns the plan as it will run. A release
+// chooseLayouts names the layouts for large inputs in a plan, and returns the plan as it will run. A release
 // that is submitted again stays as it is.
 func (x *submission) chooseLayouts(release string, p *planv1.Plan) *planv1.Plan {
-	version := x.node.Link().ClusterVersion()
-	repeats := x.alive() && release == x.current.GetSummary().GetRelease()
-	if repeats || !feature.NamedLayouts.EnabledAt(version) {
+	if x.alive() && release == x.current.GetSummary().GetRelease() {
 		p = proto.CloneOf(p)
-	}
-	if repeats {
 		nameImpliedLayouts(x.current.GetSpec(), p)
-	} else if feature.LargePlans.EnabledAt(version) {
-		relational.AddBulkLayouts(p)
+		return p
 	}
-	if !repeats && feature.WindowSummaries.EnabledAt(version) {
-		relational.AddSummaries(p)
-	}
+	relational.AddBulkLayouts(p)
+	relational.AddSummaries(p)
 	return p
 }
-
-// hasPages reports whether the views that are added to a job may keep their state in pages.
-func hasPages(node Node) bool { return feature.PagedState.EnabledAt(node.Link().ClusterVersion()) }
 
 // nameImpliedLayouts converts a plan of release 0.5.0, whose layouts follow from an operator state of its job.
 func nameImpliedLayouts(spec *holdfastv1.JobSpec, p *planv1.Plan) {

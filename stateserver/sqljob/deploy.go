@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -138,7 +137,7 @@ func sourceSpec(node Node, job string, o *planv1.Operator) (connector.Spec, erro
 // start proposes the job. A rebuild takes the current job over, where that is possible.
 func (x *submission) start(ctx context.Context, next *stored, request *holdfastv1.SubmitRequest) error {
 	rebuilds := request.Fresh && x.rebuilds()
-	if rebuilds && (!feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) || next.terminal() != nil || x.movesSlot(ctx, next)) {
+	if rebuilds && (next.terminal() != nil || x.movesSlot(ctx, next)) {
 		if err := x.abandon(ctx, x.current); err != nil {
 			return err
 		}

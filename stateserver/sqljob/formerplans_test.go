@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
@@ -66,7 +66,7 @@ func TestFormerPlans_AnEditedScriptKeepsItsState(t *testing.T) {
 		dailyCounts, strings.Replace(dailyCounts, "day", "month", 1),
 	} {
 		former, present := planView(t, query, true), planView(t, query, false)
-		if continues(present.plan, former.plan) || needsLaterNodes(former.plan) {
+		if continues(present.plan, former.plan) {
 			t.Errorf("%s: want another plan, which release 0.4.0 can run", query)
 		}
 		for _, c := range []struct{ earlier, want *stored }{{former, former}, {present, present}, {nil, present}, {planView(t, "TABLE t", true), present}} {
@@ -94,7 +94,7 @@ func TestFormerPlans_LocalWindowsCanBeAmended(t *testing.T) {
 func TestRollback_KeepsTheLayoutsForLargeInputs(t *testing.T) {
 	plain, bulk := &holdfastv1.JobSpec{}, &holdfastv1.JobSpec{}
 	for _, spec := range []*holdfastv1.JobSpec{plain, bulk} {
-		require.NoError(t, graphOf(spec, planView(t, "TABLE t", false), 1, uint32(feature.LargePlans)))
+		require.NoError(t, graphOf(spec, planView(t, "TABLE t", false), 1, coordinator.MaxVersion))
 	}
 	bulk.Operators[len(bulk.Operators)-1].OperatorStates = []*holdfastv1.OperatorStateDescriptor{{Name: sqltask.BulkState}}
 	s := new(Service)
@@ -126,7 +126,7 @@ func TestFormerPlans_APipelineOfEventsKeepsItsState(t *testing.T) {
 		earlier := &stored{plan: former.Plan, script: &holdfastv1.SqlScript{}}
 		script, err := compileFitting(t.Context(), eventRequest(statement+" -- edited"), earlier.fitting())
 		require.NoError(t, err)
-		if !continues(script.Plan, former.Plan) || hasField(former.Plan, isForEvents) {
+		if !continues(script.Plan, former.Plan) {
 			t.Errorf("%s has the plan\n%swant\n%s", statement, plan.Explain(script.Plan), plan.Explain(former.Plan))
 		}
 	}

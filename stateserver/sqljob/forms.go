@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -34,16 +33,15 @@ type formsChoice struct {
 }
 
 // apply gives a request the chosen forms.
-func (c formsChoice) apply(r plan.Request, clusterVersion uint32) plan.Request {
-	r.FormerEdition = cmp.Or(c.asked, c.kept, c.node, c.ended) == forms040 || !feature.SQLAnyView.EnabledAt(clusterVersion)
+func (c formsChoice) apply(r plan.Request) plan.Request {
+	r.FormerEdition = cmp.Or(c.asked, c.kept, c.node, c.ended) == forms040
 	r.FormerInference = r.FormerEdition && cmp.Or(c.asked, c.node) == forms040
-	r.FormerModes = r.FormerModes || !feature.WiderViews.EnabledAt(clusterVersion)
 	return r
 }
 
 // ask reads the setting of a script. It refuses other forms than those of the plan `continued`, which may be nil. `restart` is the flag
 // that starts without state.
-func (c *formsChoice) ask(text string, overrides map[string]string, continued *stored, clusterVersion uint32, restart string) error {
+func (c *formsChoice) ask(text string, overrides map[string]string, continued *stored, restart string) error {
 	asked, given := overrides[formsKey]
 	if !given {
 		asked, given = bind.Setting(text, formsKey)
@@ -55,9 +53,6 @@ func (c *formsChoice) ask(text string, overrides map[string]string, continued *s
 		return nil
 	case asked != forms040 && asked != forms050:
 		return fmt.Errorf("%s must be %s or %s, got %.40q", formsKey, forms040, forms050, asked)
-	case asked == forms050 && !feature.SQLAnyView.EnabledAt(clusterVersion):
-		return fmt.Errorf("%s %s needs cluster version %d, but the cluster has version %d; finish upgrading its nodes first",
-			formsKey, asked, feature.SQLAnyView, clusterVersion)
 	case has != "" && has != asked:
 		return fmt.Errorf("%s is %s, but the job has the forms of %s, and would mix both; remove the setting, or empty the job's targets and use %s",
 			formsKey, asked, has, restart)

@@ -5,7 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -22,7 +21,6 @@ func TestForms_ComeFromTheFirstChoiceThatApplies(t *testing.T) {
 	for _, c := range []struct {
 		flag, set, running string
 		choice             formsChoice
-		upgrading          bool
 		want, refusal      string
 	}{
 		{want: forms050},
@@ -37,13 +35,11 @@ func TestForms_ComeFromTheFirstChoiceThatApplies(t *testing.T) {
 		{choice: formsChoice{node: forms050}, running: forms040, want: forms040},
 		{flag: forms040, running: forms040, want: forms040},
 		{flag: forms040, running: forms050, refusal: "the job has the forms of 0.5.0"},
-		{upgrading: true, want: forms040},
-		{upgrading: true, flag: forms050, refusal: "needs cluster version 13"},
 		{flag: "0.3.0", refusal: `sql.forms must be 0.4.0 or 0.5.0, got "0.3.0"`},
 		{set: "0.4", refusal: `got "0.4"`},
 		{set: "''", refusal: `got ""`},
 	} {
-		r, version, overrides := viewRequest("TABLE e"), feature.SQLAnyView.Version(), map[string]string{}
+		r, overrides := viewRequest("TABLE e"), map[string]string{}
 		var running *stored
 		if c.running != "" {
 			r.FormerEdition = c.running == forms040
@@ -55,13 +51,10 @@ func TestForms_ComeFromTheFirstChoiceThatApplies(t *testing.T) {
 		if c.set != "" {
 			r.Text += `; SET "sql.forms" = ` + c.set
 		}
-		if c.upgrading {
-			version--
-		}
 		got := ""
-		err := c.choice.ask(r.Text, overrides, running, version, "--rebuild")
+		err := c.choice.ask(r.Text, overrides, running, "--rebuild")
 		if err == nil {
-			got = planRequested(t, c.choice.apply(r, version)).forms()
+			got = planRequested(t, c.choice.apply(r)).forms()
 		}
 		if got != c.want || !strings.Contains(fmt.Sprint(err), c.refusal) {
 			t.Errorf("%+v: got %q and %v", c, got, err)
@@ -77,9 +70,6 @@ func TestFormerPlans_ListsCanBeEditedAndAmended(t *testing.T) {
 		r := viewRequest(query)
 		r.FormerValues = former
 		base, view := planRequested(t, r), planRequested(t, wider)
-		if needsLaterNodes(base.plan) == former {
-			t.Errorf("former lists %v: release 0.4.0 must be able to run exactly the former plan", former)
-		}
 		script, err := compileFitting(t.Context(), viewRequest(query+" -- edited"), base.fitting())
 		if err != nil || !continues(script.Plan, base.plan) {
 			t.Errorf("former lists %v: the edited script does not continue its state: %v", former, err)

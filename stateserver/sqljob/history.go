@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -42,7 +41,7 @@ func (x *submission) checkHistory(ctx context.Context, next *stored) error {
 	topics, err := x.shortenedTopics(ctx, next)
 	if len(topics) > 0 && overwrites && !next.bounded() && !x.request.GetAcceptLoss() {
 		remedy := "write them to another view"
-		if x.before != nil && x.request.GetRebuild() && feature.SQLAnyView.EnabledAt(x.node.Link().ClusterVersion()) {
+		if x.before != nil && x.request.GetRebuild() {
 			remedy = "leave out --rebuild to keep the history, " + remedy
 		}
 		return fmt.Errorf("the topic %s is not read from its first offset, so new results would lack its older records; "+

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -41,9 +40,6 @@ func (x *submission) addLetterSinks(ctx context.Context, r *holdfastv1.SubmitReq
 	}
 	if _, err := plan.Emitted(s.plan); err != nil {
 		return err
-	}
-	if version := x.node.Link().ClusterVersion(); !feature.SQLAnyView.EnabledAt(version) {
-		return fmt.Errorf("dead letters need cluster version %d, but the cluster has version %d; finish upgrading its nodes first", feature.SQLAnyView, version)
 	}
 	for i, planned := range s.plan.Operators {
 		from, uid := r.Spec.Operators[i], sqltask.LetterSink(planned)

@@ -6,7 +6,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -100,9 +99,4 @@ func (x *submission) checkLimits(script *plan.Script) error {
 }
 
 // maxStored limits a plan together with the texts of its script, so that these never make a job too large.
-func (x *submission) maxStored() int {
-	if feature.LargePlans.EnabledAt(x.node.Link().ClusterVersion()) {
-		return 1 << 20
-	}
-	return 160 << 10
-}
+const maxStored = 1 << 20

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -42,24 +41,23 @@ func TestMayFillJob(t *testing.T) {
 }
 
 func TestLimits_AgreeWithTheCluster(t *testing.T) {
-	const large = uint32(feature.LargePlans)
 	for _, c := range []struct {
-		queries, joins       int
-		parallelism, version uint32
-		want                 string
+		queries, joins int
+		parallelism    uint32
+		want           string
 	}{
-		{1, 156, 2, large, ""}, {200, 3, 1, large, ""},
-		{200, 4, 1, large, "states"}, {1, 156, 4, large, "lower parallelism"}, {1, 50, 1, large - 1, "states"}, {200, 1, 1, large - 1, "operators"},
+		{1, 156, 2, ""}, {200, 3, 1, ""},
+		{200, 4, 1, "states"}, {1, 156, 4, "lower parallelism"},
 	} {
 		spec := &holdfastv1.JobSpec{Name: "large", Checkpoint: &holdfastv1.CheckpointConfig{IntervalMs: 1000}}
-		err := graphOf(spec, planOfJoins(t, c.queries, c.joins), c.parallelism, c.version)
+		err := graphOf(spec, planOfJoins(t, c.queries, c.joins), c.parallelism, coordinator.MaxVersion)
 		if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 		spec.Operators[0].Source = &holdfastv1.SourceSpec{Connector: "kafka", Topics: []string{"t"}}
-		spec, refused := jobspec.Normalize(spec, c.version)
+		spec, refused := jobspec.Normalize(spec, coordinator.MaxVersion)
 		if refused == nil {
-			refused = coordinator.CheckGraph(spec, c.version)
+			refused = coordinator.CheckGraph(spec, coordinator.MaxVersion)
 		}
 		if (refused == nil) != (err == nil) {
 			t.Errorf("%+v: EXPLAIN says %v, but the cluster says %v", c, err, refused)

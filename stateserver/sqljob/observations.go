@@ -7,7 +7,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
@@ -43,8 +42,7 @@ func (k *keeper) observe(ctx context.Context, d *holdfastv1.JobDescription) supe
 	if k.findings.Rival != nil {
 		seen.Rival = cause.Of(cause.Ended, k.findings.Rival.Error())
 	}
-	seen.MayRepair = k.unheard == nil && !k.findings.Restoring && k.findings.Rival == nil && k.plan.has(usesDatabase) &&
-		feature.SQLRebuilds.EnabledAt(k.node.Link().ClusterVersion())
+	seen.MayRepair = k.unheard == nil && !k.findings.Restoring && k.findings.Rival == nil && k.plan.has(usesDatabase)
 	k.observeBuilds(ctx, d, &seen)
 	k.origin.observe(&seen)
 	seen.Source = k.sourceOf(d)

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/supervisor"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -116,9 +115,8 @@ func (s *slots) wiring(ctx context.Context, found *stored, given jobSettings) (n
 		news = make(chan struct{}, 1)
 		go s.askForCheckpoints(s.node.Access().AsNode(ctx), news, given.interval())
 	}
-	removes := func() bool { return feature.RemovedPartitions.EnabledAt(s.node.Link().ClusterVersion()) }
 	isSelect := traits.IsSQL(s.spec) && found.terminal() != nil
-	return news, connector.Spec{Recomputing: given.recomputing, Serves: found.serves(), Temporary: isSelect, RemovesPartitions: removes}
+	return news, connector.Spec{Recomputing: given.recomputing, Serves: found.serves(), Temporary: isSelect}
 }
 
 // compareViews takes the views of a verification from where they are defined.

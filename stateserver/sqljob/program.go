@@ -142,16 +142,13 @@ func (x *expansion) storedPlan(d *declared) (*stored, error) {
 
 func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
 	earlier, _ := readQuery(x.continued, d.Uid) // a damaged plan has no defaults to keep
-	forms, version := x.forms, x.node.Link().ClusterVersion()
-	if err := forms.ask(d.text, nil, earlier, version, "`holdfast run --fresh`"); err != nil {
+	forms := x.forms
+	if err := forms.ask(d.text, nil, earlier, "`holdfast run --fresh`"); err != nil {
 		return nil, err
 	}
 	request := plan.Request{Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program}
-	script, err := compileFitting(ctx, forms.apply(request, version), d.fitting(earlier))
+	script, err := compileFitting(ctx, forms.apply(request), d.fitting(earlier))
 	if err != nil {
-		return nil, err
-	}
-	if err := x.checkVersion(script.Plan); err != nil {
 		return nil, err
 	}
 	for _, warning := range script.Warnings {

@@ -59,8 +59,6 @@ func TestReleasedPlans_ContinueWithAnotherLogin(t *testing.T) {
 			t.Errorf("%s is refused: %v", job.Script, err)
 		case !continues(script.Plan, released.plan):
 			t.Errorf("%s has the plan\n%v\nwant\n%v", job.Script, stateful(script.Plan), stateful(released.plan))
-		case needsLaterNodes(script.Plan):
-			t.Errorf("%s needs later nodes than those that run it", job.Script)
 		}
 		r.Text = strings.Replace(job.Script, "agg(DISTINCT ", "agg(", 1)
 		if r.Text == job.Script {

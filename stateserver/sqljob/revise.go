@@ -125,7 +125,7 @@ func keepsLogins(next, earlier *stored) bool {
 func (x *submission) graft(base *planv1.Plan, views []*stored) *planv1.Plan {
 	return plan.Graft(base, lists.Map(views, func(one *stored) plan.Addition {
 		replaced := (&stored{plan: base}).newest(one.results()[0])
-		return plan.Addition{Plan: one.plan, Build: &planv1.Build{Replaces: replaced.GetBuild().GetId()}, Paged: hasPages(x.node)}
+		return plan.Addition{Plan: one.plan, Build: &planv1.Build{Replaces: replaced.GetBuild().GetId()}, Paged: true}
 	})...)
 }
 

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -49,13 +48,11 @@ func (x *submission) serve(ctx context.Context) error {
 
 func (x *submission) checkServing(ctx context.Context) error {
 	r := x.request
-	switch version := x.node.Link().ClusterVersion(); {
+	switch {
 	case r.GetText() != "" || r.GetName() == "" || len(r.GetDatabase()) == 0 || r.GetSettings()[savepointKey] != "":
 		return errors.New("serve takes a name and a database, and neither a script nor a savepoint")
 	case r.GetSettings()[formsKey] != "":
 		return fmt.Errorf("%s applies to topics and files, which served views do not have; remove the setting", formsKey)
-	case !feature.SQLAnyView.EnabledAt(version):
-		return fmt.Errorf("serve needs cluster version %d, but the cluster has version %d; finish upgrading its nodes first", feature.SQLAnyView, version)
 	}
 	_, err := readSettings(nil, r.GetSettings())
 	return cmp.Or(err, checkSecrets(r.GetDatabase()), x.catalog.authorizeDatabase(ctx, r.GetDatabase(), true))

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/cause"
@@ -112,7 +111,7 @@ func (s *servedViews) plan(ctx context.Context, v pgdeclare.View, beside []*plan
 	if s.registry() == nil {
 		return plan.Addition{}, errAway
 	}
-	s.declared.FormerModes = s.k.keepsMode(v) || !feature.WiderViews.EnabledAt(s.k.node.Link().ClusterVersion())
+	s.declared.FormerModes = s.k.keepsMode(v)
 	a, err := s.declared.Plan(ctx, v, beside)
 	if err != nil {
 		return a, err

@@ -11,7 +11,6 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/engine/reading"
@@ -99,8 +98,6 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay
 	database := pgcompute.NewPool(ctx, s.node.Connectors().Env, given.delegateTimeout)
-	given.options.HasOlderNodes = func() bool { return !feature.SQLAnyView.EnabledAt(s.node.Link().ClusterVersion()) }
-	given.options.CountsKeys = func() bool { return !feature.SQLEvents.EnabledAt(s.node.Link().ClusterVersion()) }
 	loaded := make(chan struct{}, 1)
 	go s.askForCheckpoints(s.node.Access().AsNode(ctx), loaded, 0)
 	news, sources := s.wiring(ctx, found, given)

@@ -10,7 +10,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -51,7 +50,6 @@ func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_
 	if err != nil && !r.GetRemove() && !r.GetServe() {
 		return nil, refuse(err, r.GetText())
 	}
-	awaitVersion(ctx, s.cfg.Node())
 	x, err := newSubmission(ctx, s.cfg.Node(), r, cmp.Or(r.GetName(), name, fmt.Sprintf("select-%.4x", sha256.Sum256([]byte(r.GetRequestId())))))
 	if err != nil {
 		return nil, err
@@ -132,7 +130,7 @@ func (x *submission) run(ctx context.Context) error {
 	}
 	earlier, err := x.earlier(ctx)
 	if err == nil {
-		err = x.forms.ask(x.request.GetText(), x.request.GetSettings(), earlier, x.node.Link().ClusterVersion(), "--rebuild")
+		err = x.forms.ask(x.request.GetText(), x.request.GetSettings(), earlier, "--rebuild")
 	}
 	if err != nil {
 		return err
@@ -157,7 +155,7 @@ func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
 	return x.forms.apply(plan.Request{
 		Text: r.GetText(), Job: x.response.Name, Database: r.GetDatabase(), Directory: r.GetDirectory(), Catalog: x.catalog, Mode: r.GetSettings()[bind.ModeSetting],
 		Overrides: r.GetSettings(), FormerModes: x.keepsModes,
-	}, x.node.Link().ClusterVersion())
+	})
 }
 
 // compile plans the script, for the state of `earlier` unless that is nil. It returns no plan for EXPLAIN and DROP, which it runs.
@@ -174,15 +172,12 @@ func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, err
 	case script.Plan == nil:
 		return nil, x.drop(ctx, script.Drop)
 	}
-	if err := x.checkVersion(script.Plan); err != nil {
-		return nil, err
-	}
 	delete(script.Settings, formsKey)
 	delete(script.Settings, postgres.Confirmation)
 	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: x.definitionsOf(x.request.GetText(), script.Plan)}
 	s := &stored{plan: script.Plan, script: kept}
 	given, err := readSettings(script.Settings, x.request.GetSettings())
-	if err == nil && feature.SQLRebuilds.EnabledAt(x.node.Link().ClusterVersion()) {
+	if err == nil {
 		err = x.keepScript(ctx, s)
 	}
 	if err == nil {
@@ -197,7 +192,7 @@ func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, err
 // keepScript stores what the leader needs to plan a script again.
 func (x *submission) keepScript(ctx context.Context, s *stored) (err error) {
 	kept := s.script
-	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= x.maxStored() {
+	if text := bind.WithoutSecrets(x.request.GetText(), isSecret); len(text)+proto.Size(kept)+proto.Size(s.plan) <= maxStored {
 		kept.Text = text
 		kept.Database = x.request.GetDatabase()
 		kept.Directory = x.request.GetDirectory()

@@ -31,7 +31,7 @@ var errResubmitted = errors.New("it was submitted again meanwhile; try again")
 // definitionsOf returns what Verify needs of a script, or "".
 func (x *submission) definitionsOf(script string, p *planv1.Plan) string {
 	text, err := plan.Definitions(script)
-	if err != nil || len(text)+proto.Size(p) > x.maxStored() {
+	if err != nil || len(text)+proto.Size(p) > maxStored {
 		return ""
 	}
 	return text

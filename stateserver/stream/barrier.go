@@ -7,7 +7,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -138,9 +137,7 @@ func (bs *barriers) offer(p *coordinator.PendingView) {
 		if bs.aligned != p.ID {
 			return
 		}
-		if feature.LiveRescale.EnabledAt(x.node.ClusterVersion()) {
-			first = e.port.FirstBarrier(p.ID)
-		}
+		first = e.port.FirstBarrier(p.ID)
 	}
 	bs.newest.send(p.ID, p.TriggeredMs, first, x.node.Now())
 	bs.newest.drains = p.Then == holdfastv1.BarrierThen_BARRIER_THEN_DRAIN
@@ -158,12 +155,6 @@ func (bs *barriers) passed(f *holdfastv1.BarrierPassed) {
 	x, h, n := bs.x, &bs.x.hold, f.GetCheckpointId()
 	at := x.hold.time.atCut(f)
 	passedOn, end := h.time.cutMark(at), h.time.endAtCut(f)
-	if !feature.KeptWindows.EnabledAt(x.node.ClusterVersion()) {
-		end = nil
-		if passedOn != nil {
-			passedOn.Vacant = false
-		}
-	}
 	bs.newest.pass(n, x.node.Now(), at, passedOn, end, h.time.jumpedToMs())
 	if h.output == nil || n > bs.newest.checkpoint || n <= bs.completed || !h.output.noteCut(n) {
 		return

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/overdue"
@@ -132,11 +131,9 @@ func strategyOf(f facts) watermark.Strategy {
 		Delay: ms(w.GetMaxOutOfOrdernessMs()), Idle: ms(w.GetIdleMs()), Quiet: ms(w.GetQuietMs()), OnlyDataTime: f.inQuery,
 		MaxIdleLag: f.time.MaxIdleLag, Strict: f.assign.StrictTime, Loads: f.assign.LoadsTable, Lists: f.time.Lists, Interval: f.time.ListingInterval,
 	}
-	switch {
-	case s.Strict:
+	s.Settle = settleAfter
+	if s.Strict {
 		s.Settle = s.Idle
-	case f.time.Settles:
-		s.Settle = settleAfter
 	}
 	return s
 }
@@ -203,7 +200,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	t.last = t.last || f.Last
 	switch {
 	case f.Last && t.x.hold.barriers.drains != 0:
-		t.source.Drain(t.end.keeps && feature.KeptDrains.EnabledAt(t.x.node.ClusterVersion()))
+		t.source.Drain(t.end.keeps)
 	case f.Last:
 		t.source.Last(now)
 	}
@@ -397,7 +394,7 @@ func (t *heldTime) putTimes(checkpoint uint64, positions []*holdfastv1.Position)
 			continue
 		}
 		p.MaxTimestampMs = &times.newest
-		if times.shown > watermark.None+1 && feature.SplitDataTimes.EnabledAt(t.x.node.ClusterVersion()) {
+		if times.shown > watermark.None+1 {
 			p.DataTimestampMs = &times.shown
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/stateserver/overdue"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
@@ -24,7 +23,7 @@ func overdueFinder(view *coordinator.View, subtask uint64) *overdue.Finder {
 func (t *heldTime) clientMark(m watermark.Mark) watermark.Mark {
 	now := t.x.node.Now()
 	own := t.jump.Apply(m, now)
-	if !m.Settled || t.overdue == nil || !feature.QuietJumps.EnabledAt(t.x.node.ClusterVersion()) {
+	if !m.Settled || t.overdue == nil {
 		return own
 	}
 	switch uid, target := t.overdue.Find(own.Time, m.Newest(), now); {
@@ -43,7 +42,7 @@ func (t *heldTime) clientMark(m watermark.Mark) watermark.Mark {
 // withoutJump returns the part of a client's watermark that is certainly no jump, and treats the rest as one. It is for a
 // watermark that the client got on an earlier stream.
 func (t *heldTime) withoutJump(m watermark.Mark) watermark.Mark {
-	mayJump := t.overdue != nil && t.overdue.Obstacle == "" && feature.QuietJumps.EnabledAt(t.x.node.ClusterVersion())
+	mayJump := t.overdue != nil && t.overdue.Obstacle == ""
 	if !mayJump || m.Time == watermark.End || m.DataTime() >= m.Time-settleAfter.Milliseconds() {
 		return m
 	}

@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -126,7 +125,7 @@ func (h *Sessions) Sources() []Source {
 // holds mu.
 func (x *session) totals(reported []*holdfastv1.OperatorTotals) []*holdfastv1.OperatorTotals {
 	reported = slices.Concat(reported, x.hold.notices)
-	if len(reported) == 0 || !feature.OperatorTotals.EnabledAt(x.node.ClusterVersion()) {
+	if len(reported) == 0 {
 		return nil
 	}
 	return coordinator.BoundTotals(reported, x.chain())

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/crashpoint"
 	"github.com/holdfast-io/holdfast/internal/version"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
@@ -119,9 +118,6 @@ func (x *session) onReady(f *holdfastv1.CheckpointReady) {
 		x.fail(e)
 		return
 	}
-	if !feature.RecordedKeyTypes.EnabledAt(x.node.ClusterVersion()) {
-		f.KeyTypes = nil
-	}
 	f.Totals = x.totals(f.Totals)
 	state, e := x.takeOperatorState("CheckpointReady", f.OperatorStates, f.Declined)
 	if e != nil {
@@ -206,17 +202,16 @@ func (x *session) onFailed(f *holdfastv1.Failed) {
 	x.log.Warn("an attempt failed", "token", f.FencingToken, "class", f.FailureClass.String(), "reason", coordinator.ReasonName(f.Error.Reason))
 	x.submit(&internalv1.Command{Command: &internalv1.Command_FailSubtask{FailSubtask: &internalv1.FailSubtask{
 		SubtaskId: x.hold.subtask, FencingToken: f.FencingToken, FailureClass: f.FailureClass, Error: failure.Clip(f.Error),
-		TimeMs: x.node.Now().UnixMilli(), Jitter: link.Jitter(), InHand: failedRecord(f, x.node.ClusterVersion()),
+		TimeMs: x.node.Now().UnixMilli(), Jitter: link.Jitter(), InHand: failedRecord(f),
 	}}})
 }
 
-// failedRecord returns the record on which user code failed, if the client names one. Below cluster version 6, it returns nil for a
-// failure downstream of an edge.
-func failedRecord(f *holdfastv1.Failed, version uint32) *holdfastv1.RecordPlace {
+// failedRecord returns the record on which user code failed, if the client names one.
+func failedRecord(f *holdfastv1.Failed) *holdfastv1.RecordPlace {
 	m := f.Error.GetMetadata()
 	partition, err := strconv.ParseUint(m["partition"], 10, 32)
 	offset, err2 := strconv.ParseInt(m["offset"], 10, 64)
-	if f.FailureClass != holdfastv1.FailureClass_FAILURE_CLASS_USER || m["topic"] == "" || err != nil || err2 != nil || m["source"] != "" && !feature.FatalAfterEdges.EnabledAt(version) {
+	if f.FailureClass != holdfastv1.FailureClass_FAILURE_CLASS_USER || m["topic"] == "" || err != nil || err2 != nil {
 		return nil
 	}
 	return &holdfastv1.RecordPlace{Topic: m["topic"], Partition: uint32(partition), Offset: offset, OperatorUid: m["source"]}
@@ -237,13 +232,10 @@ func (x *session) onSplitsFound(f *holdfastv1.SplitsFound) {
 		x.log.Debug("splits that this stream was not asked for")
 		return
 	}
-	coordinator.ShortenSplits(f.Splits, x.node.ClusterVersion())
+	coordinator.ShortenSplits(f.Splits)
 	if n := proto.Size(f); n > raftstore.MaxPayload-link.CommandOverheadBytes {
 		f = &holdfastv1.SplitsFound{OperatorUid: f.OperatorUid, Error: failure.TooLarge(fmt.Sprintf(
 			"the splits of source %q take %d bytes, at most %d are allowed; read fewer partitions", f.OperatorUid, n, raftstore.MaxPayload-link.CommandOverheadBytes))}
-	}
-	if !feature.ManagedTopicIDs.EnabledAt(x.node.ClusterVersion()) {
-		f.CreatedTopics = nil
 	}
 	x.submit(&internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: &internalv1.RecordSplits{
 		JobId: x.jobID, OperatorUid: f.OperatorUid, Splits: f.Splits, CreatedTopics: f.CreatedTopics, Error: failure.Clip(f.Error), TimeMs: x.node.Now().UnixMilli(),

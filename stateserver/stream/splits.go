@@ -152,7 +152,7 @@ func (d *discovery) answer(f *holdfastv1.SplitsFound) {
 	if len(added) == 0 {
 		return
 	}
-	coordinator.ShortenSplits(added, d.x.node.ClusterVersion())
+	coordinator.ShortenSplits(added)
 	c := &internalv1.Command{Command: &internalv1.Command_RecordSplits{RecordSplits: &internalv1.RecordSplits{
 		JobId: d.x.jobID, OperatorUid: f.OperatorUid, Splits: added, Added: true, TimeMs: d.x.node.Now().UnixMilli(),
 	}}}

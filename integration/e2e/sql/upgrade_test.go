@@ -8,85 +8,9 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
-
-// Release 0.5.0 recomputes stockQuery. As an incremental view it has a natural key, and its table needs a replica identity.
-const (
-	stock = `CREATE TABLE stock (shelf int NOT NULL); INSERT INTO stock VALUES (1), (1), (2);
-		CREATE FUNCTION shelves() RETURNS TABLE (shelf int) LANGUAGE sql AS 'SELECT shelf FROM stock'`
-	stockQuery    = "SELECT shelf, count(*) FROM shelves() WHERE shelf > 0 GROUP BY 1"
-	stockIdentity = "SELECT relreplident FROM pg_class WHERE relname = 'stock'"
-)
-
-// newHeldRig returns a rig whose node plans as release 0.5.0 does, until `upgrade` is called.
-func newHeldRig(t *testing.T) (r *rig, upgrade func()) {
-	version := feature.SQLAnyView
-	r = newRigWith(t, harness.Options{Size: 1, Launcher: func(harness.Node) []string {
-		return []string{"env", fmt.Sprintf("HOLDFAST_MAX_CLUSTER_VERSION=%d", version)}
-	}})
-	return r, func() {
-		version = feature.WiderViews
-		r.cluster.Restart(0)
-		r.cluster.Until("the new cluster version", func() error {
-			node, err := r.cluster.DescribeNode(0)
-			if !version.EnabledAt(node.GetClusterVersion()) {
-				return errors.Join(errors.New("the version has not risen"), err)
-			}
-			return nil
-		})
-	}
-}
-
-// Rule Q133.
-func TestUpgrade_AServedViewKeepsItsModeUntilItsUserAsks(t *testing.T) {
-	t.Parallel()
-	r, upgrade := newHeldRig(t)
-	r.run(stock)
-	r.serve("--set", "sql.recompute.share=1")
-	views := served{"counts": stockQuery}
-	r.declare(views)
-	r.readOwnWrites(views)
-	upgrade()
-	for range 2 {
-		r.run("INSERT INTO stock VALUES (3); SELECT holdfast.refresh_view('counts')")
-		r.run("INSERT INTO stock VALUES (4)")
-		r.readOwnWrites(views)
-		r.returns("recomputed", "SELECT mode FROM holdfast.views")
-	}
-	r.returns("d", stockIdentity)
-	r.run("SELECT holdfast.create_view('counts', $$%s$$, replace => true, mode => 'incremental')", stockQuery)
-	r.await("the new mode", "SELECT mode = 'incremental' AND state = 'current' FROM holdfast.views")
-	r.returns("f", stockIdentity)
-}
-
-// Rules Q133 and Q174.
-func TestUpgrade_AScriptKeepsItsModesAndColumns(t *testing.T) {
-	for _, independent := range []bool{false, true} {
-		t.Run(fmt.Sprint("independent=", independent), func(t *testing.T) {
-			t.Parallel()
-			r, upgrade := newHeldRig(t)
-			r.run(stock)
-			script := fmt.Sprintf(`SET "sql.independent-views" = %t; SET "sql.recompute.interval" = '1 s'; SET "sql.recompute.share" = 1;
-				CREATE MATERIALIZED VIEW counts AS %s`, independent, stockQuery)
-			follows := func(change string) {
-				t.Helper()
-				r.run("%s; INSERT INTO stock VALUES (3)", change)
-				r.await("the view", equal("SELECT shelf, count FROM counts WHERE _holdfast_key IS NOT NULL", stockQuery))
-			}
-			r.submit("counts", script)
-			follows("SELECT")
-			upgrade()
-			follows("ALTER TABLE counts DISABLE TRIGGER USER; DELETE FROM counts") // only a repair brings the rows back
-			r.returns("d", stockIdentity)
-			r.submit("counts", script, "--rebuild")
-			r.await("the incremental view", "SELECT ("+stockIdentity+") = 'f'")
-			follows("DELETE FROM stock WHERE shelf = 1")
-		})
-	}
-}
 
 // settled waits until the job's newest generation has passed its trial, and returns the generation before it.
 func (r *rig) settled(job string) (previous *holdfastv1.Generation) {

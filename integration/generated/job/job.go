@@ -128,8 +128,6 @@ type Job struct {
 	Table  bool `json:"table,omitempty"`
 	Latest bool `json:"latest,omitempty"`
 
-	// Version is the cluster version, or 0 for the newest.
-	Version int `json:"version,omitempty"`
 	// NoShortcuts turns the speed shortcuts of the engines off.
 	NoShortcuts bool `json:"noShortcuts,omitempty"`
 	// WorkingCopy and StateLimit are state.working-copy.size and state.memory.max-size in bytes, and KeyGroups is the max parallelism.
@@ -141,9 +139,6 @@ type Job struct {
 	// Results are written without them.
 	Padding int `json:"padding,omitempty"`
 }
-
-// Withdraws reports whether the job's cluster withdraws results. Up to version 10 it has the behaviour of 0.2.0.
-func (j *Job) Withdraws() bool { return j.Version == 0 || j.Version > 10 }
 
 // RevisesInTopic reports whether the clock can cause results that go straight to a topic.
 func (j *Job) RevisesInTopic() bool { return j.Hasty && !j.Table && !j.Files }
@@ -199,7 +194,7 @@ func (j *Job) Changes(id string) bool { return j.Provisional(id) && j.MayBeProvi
 
 // Holds reports whether a node is a final(), or has an implicit hold before it that waits.
 func (j *Job) Holds(n Node) bool {
-	return n.Kind == Final || n.Irreversible() && j.Withdraws() && !j.Strict && j.MayBeProvisional(n.In[0])
+	return n.Kind == Final || n.Irreversible() && !j.Strict && j.MayBeProvisional(n.In[0])
 }
 
 // With returns the job with a node in the place of the one that has its id.

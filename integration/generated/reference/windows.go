@@ -42,7 +42,7 @@ func (o *operator) delay() int64 {
 
 // guardsSessions reports whether the node has sessions that never touch or overlap. In strict time, and without withdrawals, they may.
 func (o *operator) guardsSessions() bool {
-	return o.Gap > 0 && !o.run.job.Strict && o.run.job.Withdraws()
+	return o.Gap > 0 && !o.run.job.Strict
 }
 
 // missesSession reports whether an item is late because it may belong to a session that has expired.

@@ -30,7 +30,7 @@ func TestText_NamesWhatTheReaderMaySee(t *testing.T) {
 
 func TestDecode_ReadsFieldsAndNotWords(t *testing.T) {
 	forged := Of(Rejected, marks[Outdated]+separator+`{"kind":"outdated"}`)
-	for _, c := range []Cause{{}, failing, forged, {Kind: LostRows}, {Kind: Outdated, Detail: marks[Outdated], Remedy: "wait"}} {
+	for _, c := range []Cause{{}, failing, forged, {Kind: LostRows}, {Kind: Outdated, Detail: "gone", Remedy: "wait"}} {
 		if got := Decode(c.Encode(), Waiting); got != c {
 			t.Errorf("got %#v, want %#v", got, c)
 		}
@@ -41,27 +41,22 @@ func TestDecode_ReadsFieldsAndNotWords(t *testing.T) {
 	}
 }
 
-// Release 0.5.0 has stored these sentences, and its nodes look for their beginnings.
+// Release 0.5.0 has stored these sentences.
 func TestDecode_ReadsTheSentencesOfRelease050(t *testing.T) {
 	for text, want := range map[string]Cause{
-		"the plan no longer fits the database: a column is gone":    Of(Outdated, "a column is gone"),
-		"the query fails on the current input: division by zero":    Of(FailingQuery, "division by zero"),
-		"the table does not have the rows that Holdfast last wrote": {Kind: LostRows},
-		"reading public.orders":                                     Of(Waiting, "reading public.orders"),
+		"the plan no longer fits the database: a column is gone":     Of(Outdated, "a column is gone"),
+		"the query fails on the current input: division by zero":     Of(FailingQuery, "division by zero"),
+		"the table does not have the rows that Holdfast last wrote":  {Kind: LostRows},
+		marks[Outdated] + "gone" + separator + `{"kind":"outdated"}`: Of(Outdated, "gone"), // as release 0.6.0 has encoded it
+		"reading public.orders": Of(Waiting, "reading public.orders"),
 	} {
 		if got := Decode(text, Waiting); got != want {
 			t.Errorf("%q gives %#v, want %#v", text, got, want)
-		}
-		if encoded := want.Encode(); encoded[:len(text)] != text {
-			t.Errorf("%q does not begin with %q", encoded, text)
 		}
 	}
 	c, build := OfSuspension(&holdfastv1.Error{Message: "in the build 1a2b: too many pairs; once that is fixed, `holdfast resume shop` continues the job"})
 	if c != Of(Suspended, "too many pairs") || build != "1a2b" {
 		t.Errorf("got %#v and the build %q", c, build)
-	}
-	if c := OfFlow(&holdfastv1.SubtaskFlow{Activity: "the database has not computed its part of the query: timeout"}); c.Kind != Unanswered {
-		t.Errorf("got %#v", c)
 	}
 	if c := OfHold(&holdfastv1.HeldOutput{Reason: "the query fails on the current input: x", Failing: true}); c != Of(FailingQuery, "x") {
 		t.Errorf("got %#v", c)

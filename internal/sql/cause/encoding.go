@@ -10,27 +10,24 @@ import (
 
 // Releases up to 0.5.0 stored and sent only sentences. This file is the only one that reads them, and its texts must never change.
 
-// marks has the words with which those releases began the sentences of a kind. Their nodes still look for them during an upgrade.
+// marks has the words with which those releases began the sentences of a kind. Release 0.6.0 began encoded causes with them too.
 var marks = map[Kind]string{
 	Outdated:     "the plan no longer fits the database: ",
 	FailingQuery: "the query fails on the current input: ",
-	LostRows:     LostRowsMark,
+	LostRows:     "the table does not have the rows that Holdfast last wrote",
 }
-
-// LostRowsMark is the whole sentence of the kind [LostRows].
-const LostRowsMark = "the table does not have the rows that Holdfast last wrote"
 
 // separator precedes the fields of an encoded cause. JSON escapes this character, so its last occurrence counts.
 const separator = "\x1f"
 
-// Encode returns the form of a cause in records, in state and in the database: its mark and its detail, and then its other fields as
+// Encode returns the form of a cause in records, in state and in the database: its detail, and then its other fields as
 // JSON. It returns "" if there is no cause.
 func (c Cause) Encode() string {
 	if !c.IsSet() {
 		return ""
 	}
 	fields, _ := json.Marshal(c) // they are strings
-	return marks[c.Kind] + Storable(c.Detail) + separator + string(fields)
+	return Storable(c.Detail) + separator + string(fields)
 }
 
 // Decode reads the result of [Cause.Encode], or a sentence. A sentence without a mark gets the kind `plain`.
@@ -62,9 +59,6 @@ func OfFlow(f *holdfastv1.SubtaskFlow) Cause {
 		if c := FromProto(m); c.Kind == Unanswered {
 			return c
 		}
-	}
-	if strings.HasPrefix(f.GetActivity(), "the database has not computed its part of the query") {
-		return Of(Unanswered, f.Activity)
 	}
 	return Cause{}
 }

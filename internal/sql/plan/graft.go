@@ -18,7 +18,7 @@ type Addition struct {
 	Plan *planv1.Plan
 	// Graft sets the id, the number and the session of Build.
 	Build *planv1.Build
-	// Paged lets the new operators have pages, which nodes of release 0.5.0 do not know.
+	// Paged lets the new operators have pages.
 	Paged bool
 }
 

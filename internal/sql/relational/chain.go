@@ -33,10 +33,6 @@ type Options struct {
 	Columns [][]*planv1.Column
 	// Reading is nil, or is told of each table that a source begins to read again.
 	Reading func(cause.Cause)
-	// HasOlderNodes reports whether the job may run on nodes of release 0.4.0. It may be nil.
-	HasOlderNodes func() bool
-	// CountsKeys reports whether the job may run on nodes of release 0.5.0, whose gates cannot write rows in order. It may be nil.
-	CountsKeys func() bool
 	// SideWork lets tests shorten the time in which a step replays or drains rows.
 	SideWork time.Duration
 	// SummaryRows lets tests lower the number of rows between two summaries of a window.

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 	"time"
-
-	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 )
 
 const eventTopics = `
@@ -56,27 +54,6 @@ func TestWrites_DoNotWaitForABacklog(t *testing.T) {
 		j.Loading = "reading the backlog"
 		j.send(0, 1, 1, 1, 2)
 		j.expect("1|2")
-	})
-}
-
-func TestWrites_AJobThatARepeatedKeyHasStoppedContinues(t *testing.T) {
-	var options relationaltest.Options
-	isOld := true
-	options.CountsKeys = func() bool { return isOld }
-	runWith(t, options, eventTopics+"INSERT INTO t SELECT id, v FROM e", func(j *testJob) {
-		isOld = true
-		j.send(0, 1, 1, 2, 1)
-		j.expect("1|1", "2|1")
-		j.send(0, 1, 2, 2, 1, 3, 1)
-		j.expectHeld("key", "1|1", "2|1")
-		isOld = false
-		j.send(0, 3, 2)
-		j.checkpoint("")
-		j.send(0, 3, 3, 3, 4)
-		j.expect("1|2", "2|1", "3|4")
-		if size := j.stateSize(); size > 3 {
-			t.Fatalf("the counts of the keys remain: %v", j.StateSizes())
-		}
 	})
 }
 

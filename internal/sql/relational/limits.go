@@ -16,16 +16,12 @@ type limits struct {
 
 var noLimits = limits{value.Infinity, endOfInput}
 
-func (c *Chain) hasOlderNodes() bool {
-	return c.options.HasOlderNodes != nil && c.options.HasOlderNodes()
-}
-
 // beginLimits completes the limits at the start of a step.
 func (n *node) beginLimits(checkpoint uint64) {
 	switch c, source := n.chain, n.spec.GetSource(); {
 	case checkpoint == endOfInput:
 		n.limits = noLimits
-	case c.roles.lookedUp[n.index] && source.GetConnector() != nil && !source.GetBounded() && !c.hasOlderNodes():
+	case c.roles.lookedUp[n.index] && source.GetConnector() != nil && !source.GetBounded():
 		n.limits.covered = c.host.Covered()
 	}
 }

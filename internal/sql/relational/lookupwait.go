@@ -19,7 +19,7 @@ type cohort struct {
 // lookupWait has the left rows of a lookup that wait for its table.
 type lookupWait struct {
 	arrivals *arrivals
-	// `unordered` takes the place of `arrivals` while the cluster has older nodes.
+	// `unordered` has the rows that release 0.4.0 has stored. Nothing is added to it.
 	unordered *pending
 	cohorts   []cohort
 	// `arrived` is set if some rows have no cohort yet. `stepped` is the event time of the last step.
@@ -39,14 +39,7 @@ func newLookupWait(n *node) (w lookupWait, err error) {
 
 func (l *lookup) enqueue(deltas []delta) error {
 	l.arrived = true
-	if !l.chain.hasOlderNodes() {
-		return l.arrivals.add(deltas)
-	}
-	entries := make([]entry, len(deltas))
-	for i, d := range deltas {
-		entries[i] = l.chain.entryOf(nil, d.row, d.weight)
-	}
-	return l.unordered.add(entries)
+	return l.arrivals.add(deltas)
 }
 
 // findRestored notes whether an earlier attempt has left rows.
@@ -109,5 +102,5 @@ func (l *lookup) keepRest(checkpoint uint64) error {
 	if l.held == "" && checkpoint > oldest.checkpoint+usualSteps && now > oldest.now+usualWait {
 		l.held = tableBehind
 	}
-	return l.unordered.store()
+	return nil
 }

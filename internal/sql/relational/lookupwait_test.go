@@ -6,8 +6,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
-	"github.com/holdfast-io/holdfast/internal/sql/relational"
-	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 )
 
 // Rule Q91. Each user reaches the job one checkpoint after its click, and the windows must wait for both.
@@ -44,18 +42,5 @@ func TestLookup_TheFirstResultHasTheBacklog(t *testing.T) {
 		j.put("a", `{"id":1}`)
 		j.TableLag = 0
 		j.expect("10000")
-	})
-}
-
-func TestLookup_KeepsItsRowsThroughAnUpgrade(t *testing.T) {
-	var older bool
-	options := relational.Options{HasOlderNodes: func() bool { return older }}
-	runWith(t, relationaltest.Options{Options: options}, "SELECT count(*) FROM events JOIN lookup(t) ON id = k", func(j *testJob) {
-		for _, older = range []bool{true, false} {
-			j.put("events", `{"k":1}`)
-			j.expectHeld("connecting")
-		}
-		j.follow(upsert("1"), boundary)
-		j.expect("2")
 	})
 }

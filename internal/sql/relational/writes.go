@@ -34,7 +34,7 @@ func onlyAdds(o *planv1.Operator) bool {
 
 // writes is the part of a result that numbers its rows as they arrive. The result's `serial` is the next number, or 0 before the first.
 type writes struct {
-	// `mayBeInOrder` is the result of WritesInOrder. `inOrder` is set once all nodes can read the numbered rows.
+	// `mayBeInOrder` is the result of WritesInOrder. `inOrder` is set once the result numbers its rows.
 	mayBeInOrder, inOrder bool
 	// `swept` is set once the result has no counts of keys from an earlier release.
 	swept bool
@@ -49,8 +49,7 @@ func (r *result) beginOrder() error {
 		return nil
 	}
 	next, err := r.serial.get()
-	countsKeys := r.chain.options.CountsKeys
-	if err != nil || next == 0 && r.GetDoNothing() == nil && countsKeys != nil && countsKeys() {
+	if err != nil {
 		return err
 	}
 	r.inOrder = true

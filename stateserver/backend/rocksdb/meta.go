@@ -17,8 +17,7 @@ const Format = "rocksdb"
 // metaName is the name of the snapshot part that holds everything except the tables.
 const metaName = "META"
 
-// These are the format versions of the META part. A snapshot uses the lowest version that can describe the snapshot, so that nodes
-// of an earlier release can read the part.
+// These are the format versions of the META part. Only the last one is written.
 const (
 	// oneTree is the version with a single tree, which stores the states under their own numbers.
 	oneTree = 1
@@ -64,9 +63,6 @@ func stateNumbers(cfg *keyedstate.SpaceConfig) (numbers []uint32) {
 // `marshal` returns the stored form of m, whose Trees and Spans must be set.
 func (m meta) marshal() ([]byte, error) {
 	m.Version = severalTrees
-	if t := m.Trees[0]; len(m.Trees) == 1 && t.ID == 0 && slices.Equal(t.Numbers, stateNumbers(&m.Space)) {
-		m.Version, m.Files, m.Trees, m.Spans = oneTree, t.Files, nil, nil
-	}
 	return json.Marshal(m)
 }
 

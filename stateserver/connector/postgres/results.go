@@ -6,7 +6,6 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/holdfast-io/holdfast/internal/sql/cause"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgsession"
@@ -38,8 +37,6 @@ type (
 const (
 	// Diverged is a key in the metadata of a sink's problem. It is set if computing the results again would end the problem.
 	Diverged = sqlsink.Diverged
-	// LostRows begins the problem of a build whose table has other rows than the build has written.
-	LostRows = cause.LostRowsMark
 	// Confirmation is the setting whose value `ready` says that the subscribers have what Holdfast is about to create.
 	Confirmation = pgquery.Confirmation
 	// IsRestoring is the SQL condition that pg_restore is connected.

@@ -7,19 +7,6 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// refersToFileLists reports whether an operator leaves its files to the list of another one, which requires format 5.
-func refersToFileLists(m *holdfastv1.CheckpointMetadata) bool {
-	refers := func(x *holdfastv1.StateSnapshot) bool { return x.GetFilesOf() != "" }
-	for _, o := range m.GetOperators() {
-		for _, s := range o.GetSubtasks() {
-			if slices.ContainsFunc(s.GetSnapshots(), refers) {
-				return true
-			}
-		}
-	}
-	return false
-}
-
 // resolveFileLists replaces each reference to a list of files with that list, so that readers find the same in every format.
 func resolveFileLists(m *holdfastv1.CheckpointMetadata) error {
 	type subtask struct {

@@ -5,7 +5,6 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"google.golang.org/protobuf/proto"
 
@@ -16,11 +15,8 @@ import (
 const (
 	magic = "HOLDFAST"
 
-	// formatVersion is the newest version of the manifest format, which covers both the framing and the meaning of the fields. A
-	// manifest is written with the lowest version that can express its content. Version 2 is needed if a state has migrations,
-	// which prefix each of the state's values with a version, or if records were in flight. Version 3 is needed if lists or maps
-	// are stored by entry. Version 4 is needed if a sink is gathered or has packs. Version 5 is needed if an operator refers to the
-	// files of another one.
+	// formatVersion is the version of the manifest format that is written, which covers both the framing and the meaning of the fields.
+	// Each version has only added fields, so one decoder reads them all.
 	formatVersion = 5
 
 	frameSize = len(magic) + 4 + 8 // before the payload
@@ -36,7 +32,7 @@ func Encode(m *holdfastv1.CheckpointMetadata) ([]byte, error) {
 	}
 	b := make([]byte, frameSize, frameSize+proto.Size(m)+sha256.Size)
 	copy(b, magic)
-	binary.LittleEndian.PutUint32(b[len(magic):], versionOf(m))
+	binary.LittleEndian.PutUint32(b[len(magic):], formatVersion)
 	b, err := proto.MarshalOptions{Deterministic: true}.MarshalAppend(b, m)
 	if err != nil {
 		return nil, fmt.Errorf("manifest of checkpoint %d: %w", m.GetCheckpointId(), err)
@@ -48,38 +44,6 @@ func Encode(m *holdfastv1.CheckpointMetadata) ([]byte, error) {
 	binary.LittleEndian.PutUint64(b[len(magic)+4:], uint64(len(b)-frameSize))
 	sum := sha256.Sum256(b)
 	return append(b, sum[:]...), nil
-}
-
-func versionOf(m *holdfastv1.CheckpointMetadata) uint32 {
-	if refersToFileLists(m) {
-		return 5
-	}
-	if HasGatheredOrPacked(m) {
-		return 4
-	}
-	for _, o := range m.GetOperators() {
-		for _, s := range o.GetSubtasks() {
-			if slices.ContainsFunc(s.GetSnapshots(), (*holdfastv1.StateSnapshot).GetDivided) {
-				return 3
-			}
-		}
-	}
-	if len(m.GetInFlight()) > 0 {
-		return 2
-	}
-	for _, o := range m.GetOperators() {
-		for _, d := range o.GetOperator().GetStates() {
-			if len(d.GetMigrates()) > 0 {
-				return 2
-			}
-		}
-		for _, d := range o.GetOperator().GetOperatorStates() {
-			if len(d.GetMigrates()) > 0 {
-				return 2
-			}
-		}
-	}
-	return 1
 }
 
 // Decode parses the bytes of a manifest. It returns ErrNewer for a newer format, and otherwise errors of kind storage.ErrCorrupt.

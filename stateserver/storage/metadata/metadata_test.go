@@ -162,33 +162,7 @@ func TestDecode_Table(t *testing.T) {
 	}
 }
 
-// An older release would take the version before a value for a part of it.
-func TestEncode_MigrationsNeedFormat2(t *testing.T) {
-	m := manifest(checkpoint)
-	for want := byte(1); want <= 2; want++ {
-		b, err := metadata.Encode(m)
-		if err != nil || b[8] != want {
-			t.Fatalf("format version %d (%v), want %d", b[8], err, want)
-		}
-		if _, err := metadata.Decode(b); err != nil {
-			t.Fatal(err)
-		}
-		d := &holdfastv1.StateDescriptor{Name: "s", Type: "json", TypeVersion: 1, Migrates: []*holdfastv1.MigratedType{{Type: "int64"}}}
-		m.Operators[0].Operator.States = append(m.Operators[0].Operator.States, d)
-	}
-}
-
-// An older release would take the rows of a divided list or map for keys of the job.
-func TestEncode_DividedNeedsFormat3(t *testing.T) {
-	m := manifest(checkpoint, fileOf("", storage.FileHandle{Path: "shared/a", Size: 1}, true))
-	m.Operators[0].Subtasks[0].Snapshots[0].Divided = true
-	if b, err := metadata.Encode(m); err != nil || b[8] != 3 {
-		t.Fatalf("format version %d (%v), want 3", b[8], err)
-	}
-}
-
-// An older release would find no state for an operator that refers to the files of another.
-func TestEncode_ReferencesToFilesNeedFormat5(t *testing.T) {
+func TestDecode_ResolvesReferencesToFiles(t *testing.T) {
 	m := manifest(checkpoint, fileOf("", storage.FileHandle{Path: "shared/a", Size: 1}, true))
 	second := proto.CloneOf(m.Operators[0])
 	second.Operator.Uid = "second"

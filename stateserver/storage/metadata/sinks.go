@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -60,13 +59,6 @@ func checkSink(m *holdfastv1.CheckpointMetadata, s *holdfastv1.SinkSnapshot) err
 func gathered(s *holdfastv1.SinkSnapshot) bool {
 	_, rest, _ := strings.Cut(s.GetId(), "/")
 	return rest == s.GetOperatorUid()+"/all"
-}
-
-// HasGatheredOrPacked reports whether a manifest has a gathered sink or a pack, which require format 4.
-func HasGatheredOrPacked(m *holdfastv1.CheckpointMetadata) bool {
-	return slices.ContainsFunc(m.GetSinks(), func(s *holdfastv1.SinkSnapshot) bool {
-		return gathered(s) || slices.ContainsFunc(s.GetUnits(), func(u *holdfastv1.OutputUnit) bool { return u.GetPack() != nil })
-	})
 }
 
 func checkUnit(m *holdfastv1.CheckpointMetadata, u *holdfastv1.OutputUnit) error {

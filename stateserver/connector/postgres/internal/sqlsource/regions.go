@@ -15,7 +15,7 @@ import (
 
 // findRegions gives each partition of a table its region, if the job can remove the rows within that region (rule P28).
 func (c *rules) findRegions(t *table) error {
-	if !t.Partitioned() || t.plan.watched || c.Spec.RemovesPartitions == nil || !c.Spec.RemovesPartitions() {
+	if !t.Partitioned() || t.plan.watched {
 		return nil
 	}
 	session, err := value.NewSession(nil)

@@ -104,7 +104,7 @@ var removalCases = map[string]struct {
 func TestRemoval(t *testing.T) {
 	db := postgrestest.StartLogical(t)
 	cases := map[string]func(*testing.T, *postgrestest.Server){
-		"WhileRead": removalWhileRead, "FormerState": removalFromFormerState, "OlderNodes": removalWithOlderNodes, "RowAfterProof": removalWithRowAfterProof,
+		"WhileRead": removalWhileRead, "FormerState": removalFromFormerState, "RowAfterProof": removalWithRowAfterProof,
 		"SmallState": removalWithSmallState, "Separate": removalHoldsItsRelation,
 	}
 	for name, c := range removalCases {
@@ -162,15 +162,6 @@ func removalFromFormerState(t *testing.T, db *postgrestest.Server) {
 	j.expectRemoval(false)
 	restoreFormer()
 	j.exec("DROP TABLE p1")
-	j.expectRemoval(true)
-}
-
-func removalWithOlderNodes(t *testing.T, db *postgrestest.Server) {
-	j := newSQLJob(t, db, byTens, "t")
-	j.spec.RemovesPartitions = func() bool { return false }
-	j.restore()
-	j.settle()
-	j.exec(dropFirst)
 	j.expectRemoval(true)
 }
 

@@ -54,8 +54,7 @@ type checkpoint struct {
 func newJob(t testing.TB, db *postgrestest.Server, tables string, properties ...string) *job {
 	j := &job{t: t, db: db, limit: 1000, notices: map[string]string{}, spec: connector.Spec{
 		Connector: "postgres", Topics: strings.Split(tables, ","), Owner: connector.Owner{ClusterID: "test", JobName: t.Name(), OperatorUID: "source"},
-		Properties:        map[string]string{"url": db.URL(), "password": "${env:HOLDFAST_SECRET_PG}", "catalog.interval": "50 ms"},
-		RemovesPartitions: func() bool { return true },
+		Properties: map[string]string{"url": db.URL(), "password": "${env:HOLDFAST_SECRET_PG}", "catalog.interval": "50 ms"},
 	}}
 	for _, p := range properties {
 		name, value, _ := strings.Cut(p, "=")

@@ -6,12 +6,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/specv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// FuzzNormalize takes any specification: it is refused with a field, or it normalizes to itself. At cluster version 1
-// both are as old nodes do it, who normalize again when they apply the entry.
+// FuzzNormalize takes any specification: it is refused with a field, or it normalizes to itself.
 func FuzzNormalize(f *testing.F) {
 	for _, s := range seeds() {
 		b, err := proto.Marshal(s)
@@ -26,13 +24,10 @@ func FuzzNormalize(f *testing.F) {
 			return
 		}
 		before := proto.CloneOf(in)
-		for version := coordinator.FirstVersion; version <= coordinator.MaxVersion; version++ {
+		for version := coordinator.ServedVersion; version <= coordinator.MaxVersion; version++ {
 			out, e := Normalize(in, version)
 			if !proto.Equal(in, before) {
 				t.Fatal("the argument was changed")
-			}
-			if version == coordinator.FirstVersion {
-				sameAsVersion1(t, in, out, e)
 			}
 			if e != nil {
 				if e.Reason != holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC || e.Metadata["field"] == "" || e.Message == "" {
@@ -45,17 +40,6 @@ func FuzzNormalize(f *testing.F) {
 			}
 		}
 	})
-}
-
-func sameAsVersion1(t *testing.T, in, out *holdfastv1.JobSpec, e *holdfastv1.Error) {
-	t.Helper()
-	old, refused := specv1.Normalize(in)
-	if (refused == "") != (e == nil) {
-		t.Fatalf("%v: version 1 refuses %q, here it is %v", in, refused, e)
-	}
-	if e == nil && !proto.Equal(old, out) {
-		t.Fatalf("%v normalizes to\n%v, at version 1 to\n%v", in, out, old)
-	}
 }
 
 // seeds are specifications that are taken, and each with an unknown value in one of its enums.
