@@ -4,18 +4,22 @@ package backoff
 
 import (
 	"context"
-	"math/rand/v2"
 	"time"
+
+	"github.com/cenkalti/backoff/v5"
 )
+
+// mostDoublings is how often the shortest time.Duration can double.
+const mostDoublings = 63
 
 // Delay returns how long to wait after a failure, given the number of consecutive failures before that one. The result lies between
 // half and all of the nominal delay, which starts at `first` and doubles up to `most`.
 func Delay(first, most time.Duration, earlierFailures int) time.Duration {
-	nominal := most
-	if first <= most>>earlierFailures {
-		nominal = first << earlierFailures
+	b := New(first, most)
+	for range min(earlierFailures, mostDoublings) {
+		b.Next()
 	}
-	return nominal/2 + rand.N(nominal/2+1)
+	return b.Next()
 }
 
 // Sleep waits for the given delay. If ctx ends first, Sleep returns ctx.Err().
@@ -31,23 +35,21 @@ func Sleep(ctx context.Context, delay time.Duration) error {
 }
 
 // Backoff counts the consecutive failures of one call. It is not safe for concurrent use.
-type Backoff struct {
-	first, most time.Duration
-	failures    int
-}
+type Backoff struct{ delays backoff.ExponentialBackOff }
 
 // New returns a Backoff whose nominal delay starts at `first` and doubles up to `most`.
-func New(first, most time.Duration) *Backoff { return &Backoff{first: first, most: most} }
+func New(first, most time.Duration) *Backoff {
+	// The library varies a delay in both directions. Three quarters, plus or minus a third of that, is between half and all.
+	return &Backoff{backoff.ExponentialBackOff{
+		InitialInterval: min(first, most) / 4 * 3, MaxInterval: most / 4 * 3, RandomizationFactor: 1.0 / 3, Multiplier: 2,
+	}}
+}
 
 // Next counts a failure, and returns the delay before the next try.
-func (b *Backoff) Next() time.Duration {
-	delay := Delay(b.first, b.most, b.failures)
-	b.failures++
-	return delay
-}
+func (b *Backoff) Next() time.Duration { return b.delays.NextBackOff() }
 
 // Wait counts a failure, and sleeps until the next try. If ctx ends first, Wait returns ctx.Err().
 func (b *Backoff) Wait(ctx context.Context) error { return Sleep(ctx, b.Next()) }
 
 // Reset forgets the failures.
-func (b *Backoff) Reset() { b.failures = 0 }
+func (b *Backoff) Reset() { b.delays.Reset() }

@@ -27,6 +27,14 @@ func TestBackoff_DoublesUpToItsLimit(t *testing.T) {
 	}
 }
 
+func TestDelay_FollowsTheFailures(t *testing.T) {
+	for failures, nominal := range map[int]time.Duration{0: time.Second, 3: 8 * time.Second, 1 << 30: time.Minute} {
+		if delay := Delay(time.Second, time.Minute, failures); delay < nominal/2 || delay > nominal {
+			t.Errorf("after %d failures the delay is %s, want between half and all of %s", failures, delay, nominal)
+		}
+	}
+}
+
 func TestBackoff_WaitEndsWithTheContext(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

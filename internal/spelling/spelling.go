@@ -1,7 +1,11 @@
 // Package spelling finds the name that was most likely meant by a misspelled one.
 package spelling
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/hbollon/go-edlib"
+)
 
 // `longest` is the maximum length of text that is compared with the candidates. Longer text is garbage, not a misspelling.
 const longest = 100
@@ -15,7 +19,7 @@ func Nearest(written string, candidates []string) string {
 	lower := strings.ToLower(written)
 	best, changes := "", max(2, len(lower)/4)+1
 	for _, c := range candidates {
-		if d := distance(lower, strings.ToLower(c)); d < changes || d == changes && c < best {
+		if d := edlib.OSADamerauLevenshteinDistance(lower, strings.ToLower(c)); d < changes || d == changes && c < best {
 			best, changes = c, d
 		}
 	}
@@ -44,29 +48,4 @@ func Suggest(written string, candidates []string) string {
 		return "; did you mean " + c + "?"
 	}
 	return ""
-}
-
-// `distance` counts the edits that turn a into b (optimal string alignment). An edit inserts, deletes or replaces a letter, or
-// swaps two adjacent letters.
-func distance(a, b string) int {
-	before, last := make([]int, len(b)+1), make([]int, len(b)+1)
-	for j := range last {
-		last[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		row := make([]int, len(b)+1)
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := 1
-			if a[i-1] == b[j-1] {
-				cost = 0
-			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+cost)
-			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
-				row[j] = min(row[j], before[j-2]+1)
-			}
-		}
-		before, last = last, row
-	}
-	return last[len(b)]
 }
