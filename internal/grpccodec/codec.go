@@ -1,12 +1,9 @@
-// Package grpccodec is a gRPC codec for protocol buffers that uses a custom buffer pool. gRPC's own pool takes a 1 MiB buffer for
-// each message above 32 KiB, and clears the whole buffer. When records come in batches, the clearing costs more than the message
-// itself.
+// Package grpccodec is a gRPC codec for protocol buffers that passes on the values of records without copying them, and pools buffers
+// of every size.
 package grpccodec
 
 import (
 	"fmt"
-	"math/bits"
-	"sync"
 
 	"google.golang.org/grpc/encoding"
 	"google.golang.org/grpc/encoding/proto"
@@ -67,37 +64,9 @@ func (Codec) Unmarshal(data mem.BufferSlice, v any) error {
 // Join returns the pieces of a message as one buffer, which the caller must free.
 func Join(data mem.BufferSlice) mem.Buffer { return data.MaterializeToBuffer(buffers) }
 
-// Buffers returns the pool for a connection's frames. Unlike gRPC's pool, this pool does not clear a buffer before reusing the
-// buffer for a frame.
+// Buffers returns the pool for a connection's frames.
 func Buffers() mem.BufferPool { return buffers }
 
-// `buffers` is the pool that all connections share.
-var buffers = new(pool)
-
-// `pool` holds buffers grouped by size, which is a power of two. Buffers are handed out without being cleared.
-type pool [maxBits + 1]sync.Pool
-
-// maxBits is the base-2 logarithm of the largest message size.
-const maxBits = 24
-
-// Get implements [mem.BufferPool].
-func (p *pool) Get(n int) *[]byte {
-	class := bits.Len(uint(max(n, 1) - 1))
-	if class > maxBits {
-		b := make([]byte, n)
-		return &b
-	}
-	b, _ := p[class].Get().(*[]byte)
-	if b == nil {
-		b = new(make([]byte, n, 1<<class))
-	}
-	*b = (*b)[:n]
-	return b
-}
-
-// Put implements [mem.BufferPool].
-func (p *pool) Put(b *[]byte) {
-	if class := bits.Len(uint(cap(*b))) - 1; class >= 0 && class <= maxBits && cap(*b) == 1<<class {
-		p[class].Put(b)
-	}
-}
+// `buffers` is the pool that all connections share. It has a tier for each power of two from 256 bytes to 16 MiB. gRPC's default pool
+// takes a 1 MiB buffer for each message above 32 KiB, and clearing that buffer costs more than the message itself.
+var buffers, _ = mem.NewBinaryTieredBufferPool(8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18, 19, 20, 21, 22, 23, 24) // fails only if a size overflows
