@@ -3,15 +3,16 @@ package kafkaconf
 import (
 	"context"
 	"crypto/tls"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"net/url"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/oauth2"
+	"golang.org/x/oauth2/clientcredentials"
 )
 
 // Token is a bearer token for one connection.
@@ -101,8 +102,6 @@ func (c *Connection) tokens() (func(context.Context) (Token, error), error) {
 
 const (
 	tokenTimeout = 10 * time.Second
-	// mostToken is the maximum size of a token endpoint's response.
-	mostToken = 1 << 20
 	// usualLife is how long a token is used if the token endpoint does not state an expiry time.
 	usualLife = time.Minute
 )
@@ -132,48 +131,32 @@ func (e *tokenEndpoint) get(ctx context.Context) (Token, error) {
 }
 
 func (e *tokenEndpoint) ask(ctx context.Context) (token string, life time.Duration, err error) {
-	form := url.Values{"grant_type": {"client_credentials"}}
-	if e.scope != "" {
-		form.Set("scope", e.scope)
+	client := clientcredentials.Config{
+		ClientID: e.id, ClientSecret: e.secret, TokenURL: e.endpoint.String(), Scopes: strings.Fields(e.scope), AuthStyle: oauth2.AuthStyleInHeader,
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, e.endpoint.String(), strings.NewReader(form.Encode()))
-	if err != nil {
-		return "", 0, err
-	}
-	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Header.Set("Accept", "application/json")
-	req.SetBasicAuth(url.QueryEscape(e.id), url.QueryEscape(e.secret))
-	resp, err := e.http.Do(req)
-	if err != nil {
-		var in *url.Error
-		if errors.As(err, &in) {
-			err = in.Err // get names the address
-		}
-		return "", 0, err
-	}
-	defer resp.Body.Close()
-	var answer struct {
-		Token     string      `json:"access_token"`
-		ExpiresIn json.Number `json:"expires_in"` // some endpoints quote the number
-		Error     string      `json:"error"`
-	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, mostToken))
-	if err != nil {
-		return "", 0, err
-	}
-	_ = json.Unmarshal(body, &answer) // an error may have any body, and a missing token is reported below
+	answer, err := client.Token(context.WithValue(ctx, oauth2.HTTPClient, &e.http))
 	switch {
-	case resp.StatusCode == http.StatusBadRequest || resp.StatusCode == http.StatusUnauthorized || resp.StatusCode == http.StatusForbidden:
-		return "", 0, &refusedError{fmt.Sprintf("the endpoint answered %s %.100q; check sasl.oauthbearer.client.id, sasl.oauthbearer.client.secret and sasl.oauthbearer.scope", resp.Status, answer.Error)}
-	case resp.StatusCode != http.StatusOK:
-		return "", 0, fmt.Errorf("the endpoint answered %s", resp.Status)
-	case answer.Token == "":
-		return "", 0, errors.New("the endpoint's response has no access_token")
+	case err != nil:
+		return "", 0, tokenFailure(err)
+	case time.Until(answer.Expiry) <= 0:
+		return answer.AccessToken, usualLife, nil
 	}
-	seconds, _ := answer.ExpiresIn.Float64()
-	life = time.Duration(seconds * float64(time.Second))
-	if life <= 0 {
-		life = usualLife
+	return answer.AccessToken, time.Until(answer.Expiry), nil
+}
+
+// tokenFailure returns the error of a token request without the address and without the response's body, which may repeat the secret.
+func tokenFailure(err error) error {
+	if unreachable, ok := errors.AsType[*url.Error](err); ok {
+		return unreachable.Err
 	}
-	return answer.Token, life, nil
+	answer, ok := errors.AsType[*oauth2.RetrieveError](err)
+	if !ok {
+		return err
+	}
+	switch answer.Response.StatusCode {
+	case http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden:
+		return &refusedError{fmt.Sprintf("the endpoint answered %s %.100q; check sasl.oauthbearer.client.id, sasl.oauthbearer.client.secret and sasl.oauthbearer.scope",
+			answer.Response.Status, answer.ErrorCode)}
+	}
+	return fmt.Errorf("the endpoint answered %s", answer.Response.Status)
 }

@@ -66,13 +66,16 @@ func tokenServer(t *testing.T, life string) (url string, asked *atomic.Int32) {
 	asked = new(atomic.Int32)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, secret, _ := r.BasicAuth()
+		w.Header().Set("Content-Type", "application/json")
 		switch {
 		case r.URL.Path == "/moved":
 			http.Redirect(w, r, "/token", http.StatusTemporaryRedirect)
 		case r.Method != http.MethodPost || r.FormValue("grant_type") != "client_credentials" || r.FormValue("scope") != "kafka":
-			http.Error(w, `{"error": "invalid_request"}`, http.StatusBadRequest)
+			w.WriteHeader(http.StatusBadRequest)
+			fmt.Fprint(w, `{"error": "invalid_request"}`)
 		case id != "me" || secret != "hunter2":
-			http.Error(w, `{"error": "invalid_client"}`, http.StatusUnauthorized)
+			w.WriteHeader(http.StatusUnauthorized)
+			fmt.Fprint(w, `{"error": "invalid_client"}`)
 		default:
 			fmt.Fprintf(w, `{"access_token": "t%d", "token_type": "Bearer", "expires_in": %s}`, asked.Add(1), life)
 		}
@@ -82,7 +85,7 @@ func tokenServer(t *testing.T, life string) (url string, asked *atomic.Int32) {
 }
 
 func TestSASL_TokenEndpoint(t *testing.T) {
-	for _, life := range []string{"3600", `"3600"`, "0", `""`} { // some say it as text; also without a life it is used more than once
+	for _, life := range []string{"3600", `"3600"`, "0", "null"} { // some say it as text; also without a life it is used more than once
 		url, asked := tokenServer(t, life)
 		m := mechanism(t, "sasl.mechanism=OAUTHBEARER;sasl.oauthbearer.method=oidc;sasl.oauthbearer.client.id=me;sasl.oauthbearer.client.secret=hunter2;sasl.oauthbearer.scope=kafka;sasl.oauthbearer.token.endpoint.url="+url+"/token")
 		for range 3 {

@@ -225,6 +225,7 @@ func tokenServer(t *testing.T) *httptest.Server {
 		}
 		now := time.Now().Unix()
 		token := part(map[string]string{"alg": "none"}) + "." + part(map[string]any{"sub": id, "iat": now, "exp": now + 60}) + "."
+		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"access_token": %q, "expires_in": 60}`, token)
 	}))
 	t.Cleanup(s.Close)
