@@ -3,7 +3,8 @@ package render
 import (
 	"regexp"
 	"slices"
-	"unicode/utf8"
+
+	"github.com/mattn/go-runewidth"
 )
 
 const (
@@ -45,7 +46,7 @@ func (t *Table) fit() (lines [][]string, widths []int) {
 		}
 		widths[slices.Index(widths, widest)]--
 	}
-	return mapCells(lines, func(i int, cell string) string { return cut(cell, widths[i]) }), widths
+	return mapCells(lines, func(i int, cell string) string { return runewidth.Truncate(cell, widths[i], "…") }), widths
 }
 
 func widthsOf(lines [][]string) []int {
@@ -53,7 +54,7 @@ func widthsOf(lines [][]string) []int {
 	for _, line := range lines {
 		for i, cell := range line {
 			if i < len(widths) {
-				widths[i] = max(widths[i], utf8.RuneCountInString(cell))
+				widths[i] = max(widths[i], runewidth.StringWidth(cell))
 			}
 		}
 	}
@@ -88,12 +89,4 @@ func without(lines [][]string, column int) [][]string {
 		}
 	}
 	return out
-}
-
-// cut truncates a text, and marks the truncation.
-func cut(text string, width int) string {
-	if utf8.RuneCountInString(text) <= width {
-		return text
-	}
-	return string([]rune(text)[:width-1]) + "…"
 }

@@ -8,9 +8,9 @@ import (
 	"os"
 	"strings"
 	"time"
-	"unicode/utf8"
 
-	"github.com/mattn/go-isatty"
+	"github.com/mattn/go-runewidth"
+	"golang.org/x/term"
 )
 
 // Format says how results are printed.
@@ -74,7 +74,7 @@ func joinCells(line []string, widths []int, paint func(string) string) string {
 	for i, cell := range line {
 		b.WriteString(paint(cell))
 		if i < len(line)-1 && i < len(widths) {
-			b.WriteString(strings.Repeat(" ", widths[i]-utf8.RuneCountInString(cell)+2))
+			b.WriteString(strings.Repeat(" ", widths[i]-runewidth.StringWidth(cell)+2))
 		}
 	}
 	return strings.TrimRight(b.String(), " ")
@@ -114,5 +114,5 @@ func Minute(ms int64) string {
 // IsTerminal reports whether w is a terminal.
 func IsTerminal(w io.Writer) bool {
 	f, ok := underlying(w).(*os.File)
-	return ok && isatty.IsTerminal(f.Fd())
+	return ok && term.IsTerminal(int(f.Fd()))
 }

@@ -6,15 +6,16 @@ import (
 	"testing"
 )
 
-func TestTable_AlignsByRunes(t *testing.T) {
+func TestTable_AlignsByWidth(t *testing.T) {
 	tab := Table{Header: []string{"NAME", "N", "WHY"}}
 	tab.Add("é", 10, "")
 	tab.Add("longer", 2, "x")
+	tab.Add("東京", 3, "")
 	var b bytes.Buffer
 	if err := tab.Write(&b); err != nil {
 		t.Fatal(err)
 	}
-	want := "NAME    N   WHY\né       10\nlonger  2   x\n"
+	want := "NAME    N   WHY\né       10\nlonger  2   x\n東京    3\n"
 	if b.String() != want {
 		t.Fatalf("got\n%swant\n%s", b.String(), want)
 	}

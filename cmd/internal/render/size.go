@@ -3,10 +3,11 @@ package render
 import (
 	"io"
 	"os"
+	"regexp"
 	"strings"
-	"unicode/utf8"
 
-	"golang.org/x/sys/unix"
+	"github.com/mattn/go-runewidth"
+	"golang.org/x/term"
 )
 
 // Size returns the size of a terminal in characters, or 0, 0 if w is not a terminal or its size is unknown.
@@ -15,11 +16,11 @@ func Size(w io.Writer) (columns, rows int) {
 	if !ok {
 		return 0, 0
 	}
-	size, err := unix.IoctlGetWinsize(int(f.Fd()), unix.TIOCGWINSZ)
+	columns, rows, err := term.GetSize(int(f.Fd()))
 	if err != nil {
 		return 0, 0
 	}
-	return int(size.Col), int(size.Row)
+	return columns, rows
 }
 
 // Wrap breaks a text between words so that no line is longer than `width`. Lines after the first are indented by `indent`, which
@@ -31,7 +32,7 @@ func Wrap(text string, width, indent int) string {
 	var b strings.Builder
 	column := indent
 	for i, word := range unbroken(text) {
-		n := utf8.RuneCountInString(word)
+		n := runewidth.StringWidth(word)
 		switch {
 		case i == 0:
 		case column+1+n > width:
@@ -81,17 +82,8 @@ func Head(text string, columns, rows int) (head string, left int) {
 	return b.String(), left
 }
 
-// `visible` counts the characters of a line, excluding colour codes and the line ending.
-func visible(line string) (n int) {
-	line = strings.TrimRight(line, "\n")
-	for line != "" {
-		if rest, ok := strings.CutPrefix(line, Control("")); ok {
-			_, line, _ = strings.Cut(rest, "m")
-			continue
-		}
-		_, size := utf8.DecodeRuneInString(line)
-		line = line[size:]
-		n++
-	}
-	return n
-}
+// `colour` matches the control sequences of a Style.
+var colour = regexp.MustCompile(regexp.QuoteMeta(Control("")) + `\d+m`)
+
+// `visible` returns the width of a line on a terminal.
+func visible(line string) int { return runewidth.StringWidth(colour.ReplaceAllString(line, "")) }
