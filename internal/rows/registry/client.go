@@ -1,19 +1,17 @@
-// Package registry is a client of the few calls of Confluent's Schema Registry that formats need.
+// Package registry gets the schemas that formats need from Confluent's Schema Registry, through franz-go's client.
 package registry
 
 import (
-	"bytes"
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"net/http"
 	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/twmb/franz-go/pkg/sr"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
@@ -50,30 +48,29 @@ type Client struct {
 	env      Env
 }
 
-// document is a schema, or an error, in the registry's API.
-type document struct {
-	ID         uint32      `json:"id,omitempty"`
-	Type       string      `json:"schemaType,omitempty"`
-	Schema     string      `json:"schema"`
-	References []reference `json:"references,omitempty"`
-	ErrorCode  int         `json:"error_code,omitempty"`
-	Message    string      `json:"message,omitempty"`
+// A `request` is one call of the registry's API.
+type request func(context.Context, *sr.Client) (sr.SubjectSchema, error)
+
+func byID(id uint32) request {
+	return func(ctx context.Context, api *sr.Client) (sr.SubjectSchema, error) {
+		s, err := api.SchemaByID(ctx, int(id))
+		return sr.SubjectSchema{Schema: s}, err
+	}
 }
 
-type reference struct {
-	Name, Subject string
-	Version       int
+// byVersion requests a version of a subject. The version -1 is the newest.
+func byVersion(subject string, version int) request {
+	return func(ctx context.Context, api *sr.Client) (sr.SubjectSchema, error) {
+		return api.SchemaByVersion(ctx, subject, version)
+	}
 }
-
-func subjectPath(subject string) string { return "/subjects/" + url.PathEscape(subject) }
 
 // ByID returns the schema with the given id. Ids are unique only within a context, which the registry determines from `subject`. If
 // `subject` names no context, the schema does not have to be registered under `subject`.
 func (c *Client) ByID(ctx context.Context, id uint32, subject string) (Schema, error) {
-	path := fmt.Sprint("/schemas/ids/", id)
-	s, err := c.fetch(ctx, path+"?subject="+url.QueryEscape(subject), contextOf(subject))
+	s, err := c.fetch(ctx, byID(id), contextOf(subject), sr.Subject(subject))
 	if errors.Is(err, ErrNotFound) && contextOf(subject) == "" {
-		return c.fetch(ctx, path, "")
+		return c.fetch(ctx, byID(id), "")
 	}
 	return s, err
 }
@@ -88,9 +85,11 @@ func contextOf(subject string) string {
 
 // ByGUID returns the schema with the given GUID.
 func (c *Client) ByGUID(ctx context.Context, guid string) (Schema, error) {
-	s, err := c.fetch(ctx, "/schemas/guids/"+url.PathEscape(guid), "")
+	s, err := c.fetch(ctx, func(ctx context.Context, api *sr.Client) (sr.SubjectSchema, error) {
+		return api.SchemaByGUID(ctx, guid)
+	}, "")
 	if errors.Is(err, errNoSuchPath) { // either the registry is older than GUIDs, or the URL is wrong
-		if _, other := c.call(ctx, fmt.Sprint("/schemas/ids/", math.MaxInt32), nil); other == nil || errors.Is(other, ErrNotFound) {
+		if _, other := c.call(ctx, byID(math.MaxInt32)); other == nil || errors.Is(other, ErrNotFound) {
 			err = ErrNotFound
 		}
 	}
@@ -99,36 +98,38 @@ func (c *Client) ByGUID(ctx context.Context, guid string) (Schema, error) {
 
 // Latest returns the id of a subject's newest schema.
 func (c *Client) Latest(ctx context.Context, subject string) (uint32, error) {
-	d, err := c.call(ctx, subjectPath(subject)+"/versions/latest", nil)
-	return d.ID, err
+	d, err := c.call(ctx, byVersion(subject, -1))
+	return uint32(d.ID), err
 }
 
 // Find returns the id of a schema in a subject. If `register` is set and the subject lacks the schema, Find registers the schema.
 func (c *Client) Find(ctx context.Context, subject, schemaType, text string, register bool) (uint32, error) {
-	path := subjectPath(subject)
-	if register {
-		path += "/versions"
-	}
-	body, err := json.Marshal(document{Type: schemaType, Schema: text})
-	if err != nil {
+	schema := sr.Schema{Schema: text}
+	if err := schema.Type.UnmarshalText([]byte(schemaType)); err != nil {
 		return 0, err
 	}
-	d, err := c.call(ctx, path, body)
-	return d.ID, err
+	d, err := c.call(ctx, func(ctx context.Context, api *sr.Client) (sr.SubjectSchema, error) {
+		if !register {
+			return api.LookupSchema(ctx, subject, schema)
+		}
+		id, err := api.RegisterSchema(ctx, subject, schema, -1, -1)
+		return sr.SubjectSchema{ID: id}, err
+	})
+	return uint32(d.ID), err
 }
 
 // `fetch` returns a schema with its references. A reference whose subject names no context is looked up in the context that
 // `prefix` names.
-func (c *Client) fetch(ctx context.Context, path, prefix string) (Schema, error) {
-	d, err := c.call(ctx, path, nil)
-	s := Schema{Type: cmp.Or(d.Type, Avro), SchemaText: rows.SchemaText{Text: d.Schema}}
+func (c *Client) fetch(ctx context.Context, r request, prefix string, params ...sr.Param) (Schema, error) {
+	d, err := c.call(sr.WithParams(ctx, params...), r)
+	s := Schema{Type: d.Type.String(), SchemaText: rows.SchemaText{Text: d.Schema.Schema}}
 	if err == nil {
 		err = c.follow(ctx, &s, d.References, prefix, map[string]bool{})
 	}
 	return s, err
 }
 
-func (c *Client) follow(ctx context.Context, s *Schema, references []reference, prefix string, seen map[string]bool) error {
+func (c *Client) follow(ctx context.Context, s *Schema, references []sr.SchemaReference, prefix string, seen map[string]bool) error {
 	for _, r := range references {
 		if seen[r.Name] {
 			continue
@@ -140,7 +141,7 @@ func (c *Client) follow(ctx context.Context, s *Schema, references []reference, 
 		if contextOf(r.Subject) == "" {
 			r.Subject = prefix + r.Subject
 		}
-		d, err := c.call(ctx, fmt.Sprintf("%s/versions/%d?deleted=true", subjectPath(r.Subject), r.Version), nil)
+		d, err := c.call(sr.WithParams(ctx, sr.ShowDeleted), byVersion(r.Subject, r.Version))
 		if errors.Is(err, ErrNotFound) {
 			return rows.Mismatched("a schema refers to version %d of the subject %q, which the registry does not have", r.Version, r.Subject)
 		}
@@ -150,48 +151,51 @@ func (c *Client) follow(ctx context.Context, s *Schema, references []reference, 
 		if err != nil {
 			return err
 		}
-		s.References = append(s.References, rows.NamedSchema{Name: r.Name, Text: d.Schema})
+		s.References = append(s.References, rows.NamedSchema{Name: r.Name, Text: d.Schema.Schema})
 	}
 	return nil
 }
 
-// `call` sends a GET, or a POST if there is a body.
-func (c *Client) call(ctx context.Context, path string, body []byte) (d document, err error) {
-	method := http.MethodGet
-	if body != nil {
-		method = http.MethodPost
-	}
-	request, err := http.NewRequestWithContext(ctx, method, c.settings.URL.String()+path, bytes.NewReader(body))
+// `call` makes a request with the current login.
+func (c *Client) call(ctx context.Context, r request) (d sr.SubjectSchema, _ error) {
+	api, err := c.logIn()
 	if err != nil {
 		return d, err
 	}
-	request.Header.Set("Content-Type", "application/vnd.schemaregistry.v1+json")
-	client, err := c.logIn(request)
-	if err != nil {
-		return d, err
-	}
-	response, err := client.Do(request)
-	if err != nil {
-		return d, fmt.Errorf("the registry %s cannot be reached: %w", c.settings.URL, errors.Unwrap(err))
-	}
-	defer response.Body.Close()
-	limited := &io.LimitedReader{R: response.Body, N: maxAnswer}
-	if json.NewDecoder(limited).Decode(&d) != nil {
-		d = document{}
-	}
-	if limited.N == 0 || len(d.Schema) > rows.MaxSchema {
+	d, err = r(ctx, api)
+	if _, cut := errors.AsType[*http.MaxBytesError](err); cut || len(d.Schema.Schema) > rows.MaxSchema {
 		return d, rows.Mismatched("a schema is larger than 1 MiB")
 	}
-	return d, c.failure(response.StatusCode, d)
+	if refusal, ok := errors.AsType[*sr.ResponseError](err); ok {
+		return d, c.failure(refusal)
+	}
+	if unreachable, ok := errors.AsType[*url.Error](err); ok {
+		return d, fmt.Errorf("the registry %s cannot be reached: %w", c.settings.URL, unreachable.Err)
+	}
+	if err != nil || d.Schema.Schema == "" && d.ID == 0 {
+		return d, c.failure(&sr.ResponseError{StatusCode: http.StatusOK})
+	}
+	return d, nil
+}
+
+// `limited` is a transport that limits the size of answers, because the registry's client reads all of an answer.
+type limited struct{ next http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (l limited) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := l.next.RoundTrip(r)
+	if err == nil {
+		response.Body = http.MaxBytesReader(nil, response.Body, maxAnswer)
+	}
+	return response, err
 }
 
 // `failure` converts an error response to an error, based on the registry's own error codes. A plain 404 from a proxy or a wrong
 // URL must not be taken for a missing schema, which would fail records. The error quotes a response only if the response comes from
 // a registry.
-func (c *Client) failure(status int, d document) error {
+func (c *Client) failure(d *sr.ResponseError) error {
+	status := d.StatusCode
 	switch {
-	case status == http.StatusOK && (d.Schema != "" || d.ID != 0):
-		return nil
 	case status == http.StatusNotFound && slices.Contains([]int{40401, 40402, 40403}, d.ErrorCode):
 		return ErrNotFound
 	case status == http.StatusForbidden && d.ErrorCode != 0:

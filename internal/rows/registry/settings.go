@@ -13,6 +13,8 @@ import (
 	"regexp"
 	"strings"
 
+	"github.com/twmb/franz-go/pkg/sr"
+
 	"github.com/holdfast-io/holdfast/internal/logins"
 )
 
@@ -71,8 +73,8 @@ type Env struct {
 // Client returns a client of the registry.
 func (s Settings) Client(env Env) *Client { return &Client{s, env} }
 
-// logIn adds the credentials to a request, and returns the client that sends the request.
-func (c *Client) logIn(request *http.Request) (*http.Client, error) {
+// logIn returns a client of the API that has the current credentials.
+func (c *Client) logIn() (*sr.Client, error) {
 	s := c.settings
 	p, err := c.env.Resolve(map[string]string{
 		"registry.user": s.User, "registry.password": string(s.Password), "registry.token": string(s.Token),
@@ -81,26 +83,36 @@ func (c *Client) logIn(request *http.Request) (*http.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	web := *c.env.HTTP
+	if s.CA != "" || s.Certificate != "" {
+		if web.Transport, err = withCertificates(web.Transport, p); err != nil {
+			return nil, err
+		}
+	}
+	web.Transport = limited{cmp.Or(web.Transport, http.DefaultTransport)}
+	options := []sr.ClientOpt{sr.URLs(s.URL.String()), sr.HTTPClient(&web)}
 	if s.Token != "" {
-		request.Header.Set("Authorization", "Bearer "+p["registry.token"])
+		options = append(options, sr.BearerToken(p["registry.token"]))
 	} else if s.User != "" {
-		request.SetBasicAuth(p["registry.user"], p["registry.password"])
+		options = append(options, sr.BasicAuth(p["registry.user"], p["registry.password"]))
 	}
-	if s.CA == "" && s.Certificate == "" {
-		return c.env.HTTP, nil
-	}
-	gated, isGated := c.env.HTTP.Transport.(logins.Transport)
+	return sr.NewClient(options...)
+}
+
+// withCertificates returns a copy of a transport that uses the certificates in the resolved properties p.
+func withCertificates(base http.RoundTripper, p map[string]string) (_ http.RoundTripper, err error) {
+	gated, isGated := base.(logins.Transport)
 	if !isGated {
-		gated.Next = c.env.HTTP.Transport
+		gated.Next = base
 	}
 	transport, ok := gated.Next.(*http.Transport)
 	if !ok {
 		return nil, errors.New("the HTTP client does not take certificates")
 	}
-	client, own := *c.env.HTTP, transport.Clone()
-	client.Transport, own.DisableKeepAlives = logins.Transport{Gate: gated.Gate, Next: own}, true
+	own := transport.Clone()
+	own.DisableKeepAlives = true
 	own.TLSClientConfig, err = tlsConfig(p["registry.ssl.ca"], p["registry.ssl.certificate"], p["registry.ssl.key"])
-	return &client, err
+	return logins.Transport{Gate: gated.Gate, Next: own}, err
 }
 
 func tlsConfig(ca, certificate, key string) (*tls.Config, error) {
