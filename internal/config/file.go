@@ -2,7 +2,6 @@ package config
 
 import (
 	"bytes"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -10,10 +9,11 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
+
+	"github.com/holdfast-io/holdfast/internal/bom"
 )
 
 // maxFileBytes limits the size of a configuration file. A larger file is certainly not a configuration.
@@ -93,15 +93,12 @@ func parseFile(name string, data []byte) *file {
 		f.problem(0, "", fmt.Sprintf("the file is larger than %d bytes, which is too large for a configuration", maxFileBytes))
 		return f
 	}
-	data = plainText(data)
+	data = []byte(bom.Decode(data))
 	if at := firstBinary(data); at >= 0 {
 		f.problem(1+bytes.Count(data[:at], []byte("\n")), "", fmt.Sprintf("it is not a text file: byte %d is neither UTF-8 nor printable; save it as plain UTF-8", at))
 		return f
 	}
 	root, err := f.decode(data)
-	if err != nil && f.retry(data) {
-		return f
-	}
 	if err != nil || root == nil {
 		f.empty = err == nil
 		return f
@@ -112,56 +109,6 @@ func parseFile(name string, data []byte) *file {
 	}
 	f.mapping(root, "")
 	return f
-}
-
-// plainText converts a file's text to UTF-8. It also accepts UTF-16, which editors and shells on Windows call "Unicode".
-func plainText(data []byte) []byte {
-	var order binary.ByteOrder
-	switch {
-	case bytes.HasPrefix(data, []byte{0xff, 0xfe}):
-		order = binary.LittleEndian
-	case bytes.HasPrefix(data, []byte{0xfe, 0xff}):
-		order = binary.BigEndian
-	default:
-		return data
-	}
-	var units []uint16
-	for i := 2; i+1 < len(data); i += 2 {
-		units = append(units, order.Uint16(data[i:]))
-	}
-	return []byte(string(utf16.Decode(units)))
-}
-
-// ignoredLineRE matches a "key: value" line without nesting. Flink 1.x takes everything after the colon as the value, even if that
-// text is not valid YAML.
-var ignoredLineRE = regexp.MustCompile(`^([\w$][\w$.-]*):[ \t]+(\S.*)`)
-
-// `retry` parses an invalid YAML file again, leaving out the keys that have no effect, and reports whether the rest is valid. The
-// lines of those keys are turned into comments, so that line numbers stay the same.
-func (f *file) retry(data []byte) bool {
-	again := &file{name: f.name, seen: map[string]int{}}
-	var rest []byte
-	for i, line := range bytes.SplitAfter(data, []byte("\n")) {
-		if m := ignoredLineRE.FindSubmatch(line); m != nil && bySpelling()[string(m[1])] == nil {
-			if advice, problem, known := flinkKey(string(m[1]), string(m[2])); known && problem == "" {
-				again.ignored = append(again.ignored, ignoredKey{string(m[1]), advice, i + 1})
-				rest = append(rest, '#')
-			}
-		}
-		rest = append(rest, line...)
-	}
-	if len(again.ignored) == 0 {
-		return false
-	}
-	root, err := again.decode(rest)
-	if err != nil || root != nil && root.Kind != yaml.MappingNode {
-		return false
-	}
-	if root != nil {
-		again.mapping(root, "")
-	}
-	*f = *again
-	return true
 }
 
 // firstBinary returns the index of the first byte that cannot occur in text, or -1.

@@ -43,16 +43,16 @@ func TestFlink_KeysWithoutEffectAreNoted(t *testing.T) {
 		"heartbeat.interval: 10000": "heartbeat.interval (line 1): set heartbeat-interval",
 		"jobmanager:\n  rpc:\n    address: x\n    port: 6123\n  memory.process.size: 1600m": "jobmanager.rpc.address (line 3): HOLDFAST_ADDRESS says where programs find the nodes\n" +
 			"jobmanager.rpc.port (line 4), jobmanager.memory.process.size (line 5): delete them, or leave them",
-		"state.backend: {type: rocksdb, rocksdb: {localdir: /x}}":               "state.backend.rocksdb.localdir (line 1): set state.directory",
-		"execution.checkpointing: {unaligned: true}":                            "execution.checkpointing.unaligned (line 1): delete it, or leave it",
-		"execution.checkpointing: {unaligned: {enabled: true}}":                 "execution.checkpointing.unaligned (line 1): delete it, or leave it",
-		"high-availability: {type: zookeeper}":                                  "high-availability (line 1): a cluster of three nodes is highly available by itself",
-		"high-availability: NONE":                                               "high-availability (line 1): a cluster of three nodes is highly available by itself",
-		"metrics.reporters: [a, b]":                                             "metrics.reporters (line 1): set metrics-listen, where Prometheus reads the metrics of a node",
-		"taskmanager:":                                                          "taskmanager (line 1): delete it, or leave it",
-		"blob.server.port: 1\nblob.server.port: 2":                              "blob.server.port (line 1), blob.server.port (line 2): delete them, or leave them",
-		"web.access-control-allow-origin: *\nname: a":                           "web.access-control-allow-origin (line 1): delete it, or leave it",
-		"name: a\nenv.java.opts: -Da=b: c\nexecution.runtime-mode: streaming\n": "env.java.opts (line 2): there is no JVM; memory is bounded by GOMEMLIMIT and state.cache-size\nexecution.runtime-mode (line 3): delete it, or leave it",
+		"state.backend: {type: rocksdb, rocksdb: {localdir: /x}}":                 "state.backend.rocksdb.localdir (line 1): set state.directory",
+		"execution.checkpointing: {unaligned: true}":                              "execution.checkpointing.unaligned (line 1): delete it, or leave it",
+		"execution.checkpointing: {unaligned: {enabled: true}}":                   "execution.checkpointing.unaligned (line 1): delete it, or leave it",
+		"high-availability: {type: zookeeper}":                                    "high-availability (line 1): a cluster of three nodes is highly available by itself",
+		"high-availability: NONE":                                                 "high-availability (line 1): a cluster of three nodes is highly available by itself",
+		"metrics.reporters: [a, b]":                                               "metrics.reporters (line 1): set metrics-listen, where Prometheus reads the metrics of a node",
+		"taskmanager:":                                                            "taskmanager (line 1): delete it, or leave it",
+		"blob.server.port: 1\nblob.server.port: 2":                                "blob.server.port (line 1), blob.server.port (line 2): delete them, or leave them",
+		"web.access-control-allow-origin: '*'\nname: a":                           "web.access-control-allow-origin (line 1): delete it, or leave it",
+		"name: a\nenv.java.opts: '-Da=b: c'\nexecution.runtime-mode: streaming\n": "env.java.opts (line 2): there is no JVM; memory is bounded by GOMEMLIMIT and state.cache-size\nexecution.runtime-mode (line 3): delete it, or leave it",
 	} {
 		r, problems := loadText(t, text)
 		var got []string
@@ -76,6 +76,7 @@ func TestFlink_RefusedKeys(t *testing.T) {
 		"excution.checkpointing.interval: 1 s":                   "excution.checkpointing.interval: there is no such key; did you mean execution.checkpointing.interval?",
 		"state: {chekpoints: {dir: \"file:///x\"}}":              "state.chekpoints: there is no such key",
 		"restart-strategy: {fixed-delay: {atempts: 1}}":          "restart-strategy.fixed-delay.atempts: there is no such key; did you mean restart-strategy.fixed-delay.attempts?",
+		"name: a\nenv.java.opts: -Da=b: c":                       "it is not YAML: mapping values are not allowed",
 		"blob.server.port: 6124\nname: a\nx: [\nrest.port: 8081": "it is not YAML: did not find expected ',' or ']'",
 	} {
 		if _, got := loadText(t, text); len(got) != 1 || !strings.Contains(got[0], ": "+want) {

@@ -14,6 +14,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/status"
+
+	"github.com/holdfast-io/holdfast/internal/bom"
 )
 
 // The variables that give a client its token.
@@ -60,9 +62,9 @@ func (t Token) read() (string, error) {
 		if err != nil {
 			return "", fmt.Errorf("%s: %w", t.FileSetting, err)
 		}
-		text, setting = string(content), t.FileSetting+": "+t.File
+		text, setting = bom.Decode(content), t.FileSetting+": "+t.File
 	}
-	text = strings.TrimPrefix(strings.TrimSpace(strings.TrimPrefix(text, "\ufeff")), "Bearer ")
+	text = strings.TrimPrefix(strings.TrimSpace(text), "Bearer ")
 	if text == "" || len(text) > maxTokenBytes || strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return "", fmt.Errorf("%s has no token: expected one word of at most %d ASCII characters", setting, maxTokenBytes)
 	}

@@ -6,13 +6,14 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/holdfast-io/holdfast/internal/bom"
 	"github.com/holdfast-io/holdfast/internal/spelling"
 )
 
 // Fold returns the form in which names in files are compared: "Customer Name", "customer_name" and "customerName" are equal.
 func Fold(name string) string {
 	return strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) || r == '_' || r == '-' || r == '.' || r == '\uFEFF' {
+		if unicode.IsSpace(r) || r == '_' || r == '-' || r == '.' || r == bom.Mark {
 			return -1
 		}
 		return unicode.ToLower(r)

@@ -1,9 +1,10 @@
 package rows
 
 import (
-	"bytes"
 	"cmp"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/bom"
 )
 
 // Paths finds the fields of nested objects. It matches names as a Binder with FoldNames does, and ignores other fields. The zero value
@@ -90,7 +91,7 @@ func (p *Paths) FindInMessage(message []byte, columns []Value) error {
 	case len(message) > 0 && message[0] == 0:
 		return ErrRegistryMessage
 	}
-	return p.Find(QuoteNonFinite(bytes.TrimPrefix(message, []byte("\uFEFF"))), columns)
+	return p.Find(QuoteNonFinite(bom.Trim(message)), columns)
 }
 
 // ErrRegistryMessage rejects a message that should be JSON, and begins as a Schema Registry's messages do.

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import logging
 import re
+from codecs import BOM_UTF16_BE, BOM_UTF16_LE
 from collections.abc import Callable
 from contextlib import suppress
 from typing import Any
@@ -94,13 +95,14 @@ class JsonDeserializationSchema:
                 return self._decode(data)
         with suppress(*UNREAD):
             return self._decode_row(self._shape.conform(data))
-        found = json.loads(data)  # it also takes NaN, numbers beyond the range of a float, half surrogate pairs, and UTF-16
+        text = data.decode("utf-16" if data.startswith((BOM_UTF16_LE, BOM_UTF16_BE)) else "utf-8-sig", "surrogatepass")
+        found = json.loads(text)  # it also takes NaN, numbers beyond the range of a float, and half surrogate pairs
         if self._type is Any:
             return found
         if not respelled and not self._shape.has_decimals:
             with suppress(msgspec.ValidationError):
                 return msgspec.convert(found, self._type, str_keys=True, dec_hook=make_model)
-        row = msgspec.json.encode(json.loads(data, parse_float=msgspec.Raw, parse_constant=str))
+        row = msgspec.json.encode(json.loads(text, parse_float=msgspec.Raw, parse_constant=str))
         return self._decode_row(self._shape.conform(row))
 
     def deserialize_all(self, records: list[Any]) -> list[Any]:

@@ -30,7 +30,7 @@ jobmanager.rpc.address: localhost
 jobmanager.memory.process.size: 1600m
 taskmanager.numberOfTaskSlots: 4
 parallelism.default: 2
-env.java.opts.all: --add-exports=java.base/sun.net.util=ALL-UNNAMED : --add-opens=java.base/java.lang=ALL-UNNAMED
+env.java.opts.all: --add-exports=java.base/sun.net.util=ALL-UNNAMED --add-opens=java.base/java.lang=ALL-UNNAMED
 state.backend: rocksdb
 state.checkpoints.dir: s3a://bucket/checkpoints
 state.backend.incremental: true
@@ -96,6 +96,10 @@ def test_files_as_people_have_them(load, file):
     ("name: a\nname: a", "hf.yaml:2: name: the key is set twice; the first occurrence is in line 1"),
     ("execution.runtime-mode: BATCH", "this key of Flink is not supported"),
     ("a: [", "it is not YAML"),
+    ("name: a\nenv.java.opts: -Da=b: c", "hf.yaml:2: it is not YAML"),
+    ("name: é".encode("latin-1"), "save it as plain UTF-8"),
+    ("name: a".encode("utf-16-le"), "save it as plain UTF-8"),
+    ("name: a".encode("utf-32"), "save it as plain UTF-8"),
     ("state.backend.incremental: yes", '"yes" is neither true nor false'),
     ("a: 1\nb: 2", "2 problems in the configuration\n  hf.yaml:1: a: there is no such key\n  hf.yaml:2: b: there is no such key"),
 ])

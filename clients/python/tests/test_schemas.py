@@ -45,7 +45,7 @@ def some_json(rng, depth=3):
 
 def some_bytes(rng, text):
     """The text as a record may have it: mostly in UTF-8, and sometimes damaged."""
-    data = bytearray(text.encode(rng.choice(["utf-8"] * 17 + ["utf-8-sig", "utf-16", "utf-32-be"]), "surrogatepass"))
+    data = bytearray(text.encode(rng.choice(["utf-8"] * 17 + ["utf-8-sig", "utf-16"]), "surrogatepass"))
     if rng.random() < 0.3:
         at = rng.randrange(len(data))
         data[at : at + rng.randrange(2)] = rng.choice((b"", rng.randbytes(1), bytes([rng.choice(b'"\\,:.-+e0[]{} \n')])))
@@ -58,6 +58,11 @@ def outcome(read, data):
         return repr(read(data))
     except (ValueError, msgspec.ValidationError):
         return "refused"
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+def test_encoding_is_not_guessed(encoding):
+    assert outcome(hf.JsonDeserializationSchema().deserialize, '{"a": 1}'.encode(encoding)) == "refused"
 
 
 @pytest.mark.parametrize("seed", range(4))

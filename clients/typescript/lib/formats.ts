@@ -38,7 +38,7 @@ export interface FormatOptions {
 
 /** The options common to all text files. */
 export interface TextOptions {
-  /** The character encoding for a source, such as `windows-1252`. UTF-8 and UTF-16 need no option. */
+  /** The character encoding for a source, such as `windows-1252`. UTF-8, and UTF-16 with a byte order mark, need no option. */
   encoding?: string
   /** The compression for a sink. A source detects compressed files automatically. */
   compression?: "none" | "gzip" | "zstd"

@@ -37,10 +37,10 @@ restart-strategy.fixed-delay.delay: 0 s
 
 rest.port: 8081
 web.submit.enable: false
-web.access-control-allow-origin: *
+web.access-control-allow-origin: "*"
 io.tmp.dirs: /tmp
 classloader.resolve-order: parent-first
-env.java.opts: -XX:+UseG1GC -Dlog.prefix=a: b
+env.java.opts: "-XX:+UseG1GC -Dlog.prefix=a: b"
 historyserver.web.port: 8082
 historyserver.archive.fs.dir: hdfs:///completed-jobs/
 metrics.reporter.prom.class: org.apache.flink.metrics.prometheus.PrometheusReporter

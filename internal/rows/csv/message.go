@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/holdfast-io/holdfast/internal/bom"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
@@ -17,7 +18,7 @@ func (f *Format) MessageDecoder() rows.Transcoder {
 	}
 	r.learnSpellings(nil)
 	return func(dst, message []byte) ([]byte, error) {
-		message = bytes.TrimPrefix(message, []byte("\uFEFF"))
+		message = bom.Trim(message)
 		n, err := r.split(message, true)
 		if err != nil {
 			return dst, err

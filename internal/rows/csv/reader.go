@@ -12,6 +12,7 @@ import (
 
 	"golang.org/x/text/unicode/norm"
 
+	"github.com/holdfast-io/holdfast/internal/bom"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
@@ -316,7 +317,7 @@ func (r *reader) convert(record []byte) (err error) {
 		}
 		return rows.Reject("expected %d fields separated by %q, got %d", r.named, r.delimiter, n)
 	}
-	if r.header != nil && bytes.Equal(bytes.TrimPrefix(record, []byte("\uFEFF")), r.header) {
+	if r.header != nil && bytes.Equal(bom.Trim(record), r.header) {
 		return rows.Reject("the line repeats the header")
 	}
 	row := append(r.row[:0], '{')

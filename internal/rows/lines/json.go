@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/bom"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/rows/textfile"
 )
@@ -97,7 +98,7 @@ func (r *jsonReader) Next() ([]byte, error) {
 			return nil, err
 		}
 		// Files that were concatenated have a byte order mark in the middle.
-		text := bytes.TrimSpace(bytes.TrimPrefix(record, []byte("\uFEFF")))
+		text := bytes.TrimSpace(bom.Trim(record))
 		if len(text) == 0 || string(text) == "null" { // a topic's tombstone, in an export of the topic
 			continue
 		}

@@ -3,6 +3,7 @@ package lines
 import (
 	"bytes"
 
+	"github.com/holdfast-io/holdfast/internal/bom"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
@@ -11,7 +12,7 @@ func (j *JSON) MessageDecoder() rows.Transcoder {
 	r := &jsonReader{format: j, spellings: j.spellingsOf(nil)}
 	r.prepare()
 	return func(dst, message []byte) ([]byte, error) {
-		text := bytes.TrimSpace(bytes.TrimPrefix(message, []byte("\uFEFF")))
+		text := bytes.TrimSpace(bom.Trim(message))
 		switch string(text) {
 		case "":
 			return dst, rows.Reject("the message is empty")

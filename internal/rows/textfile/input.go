@@ -46,11 +46,24 @@ func Open(f rows.File, s ReadSettings) (*Input, error) {
 	if err == nil && len(in.Data) <= HeadSize {
 		err = in.err
 	}
+	if err == nil && s.Encoding.Encoding == nil && isWide(in.Data) {
+		err = in.Damaged(errWide)
+	}
 	if err != nil {
 		in.Close()
 		return nil, err
 	}
 	return in, nil
+}
+
+var errWide = errors.New("it has zero bytes between its characters, as UTF-32 has, or UTF-16 without a byte order mark; " +
+	"save it as UTF-8, or for UTF-16 set encoding to utf-16le or utf-16be")
+
+// isWide reports whether a text starts with characters that are padded with zero bytes. Such text may be valid UTF-8, so nothing else
+// would name the cause of its failing records.
+func isWide(text []byte) bool {
+	zeros := bytes.Count(text[:min(len(text), 4)], []byte{0})
+	return zeros == 2 || zeros == 3
 }
 
 // More extends Data or sets EOF. It returns rows.ErrTooLarge if Data already exceeds the limit of a record.

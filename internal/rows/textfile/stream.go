@@ -3,6 +3,7 @@ package textfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"compress/bzip2"
 	"errors"
 	"fmt"
@@ -15,14 +16,14 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 
+	"github.com/holdfast-io/holdfast/internal/bom"
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 // ReadSettings are the properties of every source of text files.
 type ReadSettings struct {
-	Encoding Encoding `key:"encoding" doc:"The encoding of files without a byte order mark, such as windows-1252 or shift_jis. UTF-8 and UTF-16 need no setting."`
+	Encoding Encoding `key:"encoding" doc:"The encoding of files without a byte order mark, such as windows-1252, shift_jis or utf-16le. By default UTF-8."`
 }
 
 // Encoding is a character encoding, named as in the WHATWG Encoding Standard.
@@ -39,28 +40,14 @@ func (e *Encoding) UnmarshalText(name []byte) (err error) {
 // maxWindow is the largest zstd window size that a file may use. It matches the zstd command's default limit.
 const maxWindow = 128 << 20
 
-var (
-	utf16LE = unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	utf16BE = unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-
-	byteOrderMarks = []struct {
-		bytes    string
-		encoding encoding.Encoding
-	}{
-		{"\xff\xfe\x00\x00", utf32.UTF32(utf32.LittleEndian, utf32.IgnoreBOM)},
-		{"\x00\x00\xfe\xff", utf32.UTF32(utf32.BigEndian, utf32.IgnoreBOM)},
-		{"\xff\xfe", utf16LE}, {"\xfe\xff", utf16BE}, {"\xef\xbb\xbf", unicode.UTF8},
-	}
-
-	// notText lists the magic bytes of binary file formats that people mistake for text.
-	notText = map[string]string{
-		"PAR1\x15":         "a Parquet file; set format to parquet",
-		"PK\x03\x04":       "a ZIP archive inside another compressed file; unpack it",
-		"\xd0\xcf\x11\xe0": "an Excel workbook; save it as CSV",
-		"Obj\x01":          "an Avro container file; set format to avro",
-		"\xfd7zXZ":         "packed with xz; use gzip or zstd",
-	}
-)
+// notText lists the magic bytes of binary file formats that people mistake for text.
+var notText = map[string]string{
+	"PAR1\x15":         "a Parquet file; set format to parquet",
+	"PK\x03\x04":       "a ZIP archive inside another compressed file; unpack it",
+	"\xd0\xcf\x11\xe0": "an Excel workbook; save it as CSV",
+	"Obj\x01":          "an Avro container file; set format to avro",
+	"\xfd7zXZ":         "packed with xz; use gzip or zstd",
+}
 
 // `sequence` reads a file in order. It remembers any read error, so that an outage is not mistaken for damage.
 type sequence struct {
@@ -91,7 +78,7 @@ type stream struct {
 	unpacker   io.ReadCloser // or nil
 	text       io.Reader
 	transcoded bool
-	mark       int64 // length of the byte order mark
+	mark       int64 // length of the byte order mark, unless the text is transcoded
 }
 
 func (s *stream) open(f rows.File, declared Encoding) error {
@@ -119,11 +106,14 @@ func (s *stream) open(f rows.File, declared Encoding) error {
 			return s.Damaged(errors.New("it is " + what))
 		}
 	}
-	found, mark := detectEncoding(start, declared.Encoding)
-	s.text, s.mark, s.transcoded = unpacked, int64(mark), found != unicode.UTF8
+	mark := len(start) - len(bom.Trim(start))
+	unmarked := cmp.Or(declared.Encoding, unicode.UTF8)
+	s.transcoded = bom.IsUTF16(start) || mark == 0 && unmarked != unicode.UTF8
 	if s.transcoded {
-		s.text = found.NewDecoder().Reader(unpacked)
+		s.text = bom.NewReader(unpacked, unmarked.NewDecoder())
+		return nil
 	}
+	s.text, s.mark = unpacked, int64(mark)
 	_, err = unpacked.Discard(mark)
 	return err
 }
@@ -166,23 +156,6 @@ func (s *stream) unpack() error {
 		s.unpacker = io.NopCloser(bzip2.NewReader(s.raw))
 	}
 	return nil
-}
-
-func detectEncoding(start []byte, declared encoding.Encoding) (found encoding.Encoding, mark int) {
-	for _, m := range byteOrderMarks {
-		if bytes.HasPrefix(start, []byte(m.bytes)) {
-			return m.encoding, len(m.bytes)
-		}
-	}
-	switch {
-	case declared != nil:
-		return declared, 0
-	case len(start) >= 4 && start[0] != 0 && start[1] == 0 && start[2] != 0 && start[3] == 0:
-		return utf16LE, 0
-	case len(start) >= 4 && start[0] == 0 && start[1] != 0 && start[2] == 0 && start[3] != 0:
-		return utf16BE, 0
-	}
-	return unicode.UTF8, 0
 }
 
 // `direct` reports whether the text is the file's own bytes, so that seek works.

@@ -19,6 +19,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/deadletters"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
+	"github.com/holdfast-io/holdfast/internal/bom"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -99,7 +100,7 @@ func readProperties(path string) (map[string]string, error) {
 		return nil, exit.Errorf(exit.Usage, "--kafka-config: %w", err)
 	}
 	properties := map[string]string{}
-	for i, line := range strings.Split(strings.TrimPrefix(string(text), "\ufeff"), "\n") {
+	for i, line := range strings.Split(bom.Decode(text), "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}

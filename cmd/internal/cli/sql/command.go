@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
+	"github.com/holdfast-io/holdfast/internal/bom"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -140,7 +141,7 @@ func readScript(name string, from io.Reader) (string, error) {
 		from = file
 	}
 	text, err := io.ReadAll(io.LimitReader(from, maxScript))
-	return strings.TrimPrefix(string(text), "\ufeff"), err
+	return bom.Decode(text), err
 }
 
 func (c *command) jobSettings() (map[string]string, error) {

@@ -2,14 +2,12 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import Any, NamedTuple
 
 from .configkeys import BY_SPELLING, Key, did_you_mean, flink, is_family
 
 MAX_BYTES = 1 << 20
-IGNORED_LINE = re.compile(r"([\w$][\w$.-]*):[ \t]+(\S.*)")
 
 
 class Entry(NamedTuple):
@@ -46,35 +44,30 @@ class File:
         if len(data) > MAX_BYTES:
             self._problem(0, "", f"the file is larger than {MAX_BYTES} bytes, which is too large for a configuration")
             return
-        try:
-            self._parse(_plain(data))
-        except UnicodeDecodeError as error:
-            self._problem(0, "", f"it is not a text file: byte {error.start} is not UTF-8; save it as plain UTF-8")
+        self._parse(data)
 
     def _problem(self, line: int, key: str, message: str) -> None:
         place = f"{self.name}:{line}" if line else self.name
         self.problems.append(": ".join(filter(None, (place, key, message))))
 
-    def _parse(self, text: str) -> None:
-        root = self._decode(text)
-        if root is None and self.problems and (rest := self._without_ignored(text)):
-            problems, self.problems = self.problems, []
-            root = self._decode(rest)
-            if self.problems:
-                self.problems, self.ignored = problems, []
-        self.empty = root is None and not self.problems and not self.ignored
+    def _parse(self, data: bytes) -> None:
+        root = self._decode(data)
+        self.empty = root is None and not self.problems
         if root is not None and root.id != "mapping":
             self._problem(_line(root), "", f"it must have lines of the form `key: value`, and is {_kind(root)}")
         elif root is not None:
             self._mapping(root, "")
 
-    def _decode(self, text: str) -> Any:
+    def _decode(self, data: bytes) -> Any:
         """Returns the file's only YAML document, or None if the document is missing, empty or invalid."""
         import yaml  # only programs with a configuration file pay for this import
 
         try:
-            documents = list(yaml.compose_all(text, yaml.SafeLoader))
-            aliases = [event for event in yaml.parse(text, yaml.SafeLoader) if isinstance(event, yaml.AliasEvent)]
+            documents = list(yaml.compose_all(data, yaml.SafeLoader))
+            aliases = [event for event in yaml.parse(data, yaml.SafeLoader) if isinstance(event, yaml.AliasEvent)]
+        except yaml.reader.ReaderError as error:
+            self._problem(0, "", f"it is not a text file: {error.reason} at position {error.position}; save it as plain UTF-8")
+            return None
         except yaml.YAMLError as error:
             mark = getattr(error, "problem_mark", None)
             why = " ".join(str(getattr(error, "problem", None) or error).split())
@@ -89,17 +82,6 @@ class File:
         elif documents and documents[0] is not None and not (documents[0].id == "mapping" and not documents[0].value):
             return None if _is_null(documents[0]) else documents[0]
         return None
-
-    def _without_ignored(self, text: str) -> str:
-        """Returns the text without the lines of Flink keys that have no effect. Flink 1.x takes everything after the colon as the
-        value, even if it is not valid YAML."""
-        lines = text.splitlines(keepends=True)
-        for i, line in enumerate(lines):
-            match = IGNORED_LINE.match(line)
-            if match and match[1] not in BY_SPELLING and (known := flink(match[1], match[2])) and not known.problem:
-                self.ignored.append(Ignored(f"{match[1]} (line {i + 1})", known.advice))
-                lines[i] = "#" + line
-        return "".join(lines) if self.ignored else ""
 
     def _mapping(self, node: Any, prefix: str) -> None:
         """Reads the keys of one level of nesting."""
@@ -148,12 +130,6 @@ class File:
             self._problem(line, name, f"it must be one value ({key.type}), and is {_kind(value)}")
         else:
             self.entries.append(Entry(key, name, value.value, f"{self.name}:{line}"))
-
-
-def _plain(data: bytes) -> str:
-    """Decodes the text of a file. It also accepts UTF-16, which Windows calls Unicode."""
-    utf16 = data.startswith((b"\xff\xfe", b"\xfe\xff"))
-    return data.decode("utf-16" if utf16 else "utf-8-sig")
 
 
 def _line(node: Any) -> int:
