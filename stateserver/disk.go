@@ -7,11 +7,11 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/driver"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -192,7 +192,7 @@ func (s *Server) testDisk() error {
 	}
 	job, u := s.disk.crowded.Load(), s.disk.usage.Load()
 	if job != nil && u.Crowded && u.Allowance < job.bytes+job.bytes/4 && s.jobRuns(job.id) {
-		return fmt.Errorf("other files leave %s for jobs, which is too little for job %q", bytesize.Format(uint64(u.Allowance)), s.jobName(job.id))
+		return fmt.Errorf("other files leave %s for jobs, which is too little for job %q", humanize.IBytes(uint64(u.Allowance)), s.jobName(job.id))
 	}
 	return nil
 }

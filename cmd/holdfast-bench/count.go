@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
 // countFlags are those of bench count.
@@ -170,7 +170,7 @@ func (p *program) printTopics(r *bench.TopicReport) error {
 				x.Keys, x.Backend, interval, spread(x.IntervalRatio), spread(x.IntervalCoreRatio)))
 		}
 		t.Add(x.Keys, x.Peer, x.Backend, interval, perSecond(x.PerCoreSecond), toLoop, perSecond(x.PerOperatorSecond), perSecond(x.PerSecond),
-			fmt.Sprintf("%.1f", x.EntriesPerSecond.Median), each, bytesize.Format(uint64(bytes)))
+			fmt.Sprintf("%.1f", x.EntriesPerSecond.Median), each, humanize.IBytes(uint64(bytes)))
 	}
 	after := []string{"", fmt.Sprintf(
 		"%d records of %d bytes, the second half measured; %d partitions, compression %s, %d nodes; median of %d rounds (least to most)",

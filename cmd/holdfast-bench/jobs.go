@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/holdfast-bench/internal/bench"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 )
 
 // jobsOperatorName is the command whose process is the operator of bench jobs.
@@ -58,7 +58,7 @@ func (p *program) printJobs(r *bench.JobsReport) error {
 	for _, x := range r.Rows {
 		t.Add(x.Jobs, fmt.Sprintf("%.0f ms", x.AllWork), fmt.Sprintf("%.0f ms", x.Checkpoint), fmt.Sprintf("%.0f", x.CheckpointsPerSecond),
 			fmt.Sprintf("%.0f ms (%.0f to %.0f)", x.OneMore.Median, x.OneMore.Min, x.OneMore.Max), fmt.Sprintf("%.2f", x.Cores),
-			fmt.Sprintf("%.0f %%", 100*x.MostStreams), bytesize.Format(x.Resident))
+			fmt.Sprintf("%.0f %%", 100*x.MostStreams), humanize.IBytes(x.Resident))
 	}
 	return p.printBench(r.Machine, r, t, "", fmt.Sprintf("a record and a checkpoint of each job every %.0f ms, %d nodes; the checkpoint is the mean time from its trigger to its last acknowledgement, "+
 		"the streams are those of the node with the most, relative to all; the counts of every job were compared with its positions", r.IntervalMs, r.Nodes))

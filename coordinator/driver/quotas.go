@@ -5,9 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/budget"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -119,12 +120,12 @@ func (s *share) exceeded() *holdfastv1.Error {
 	if s.Resource == holdfastv1.Resource_RESOURCE_LOG_BYTES {
 		what, remedy = "of state in the Raft log", "Start the program with "+settingToGrow(s.largest.Spec)+", and it continues with its state"
 	}
-	text := fmt.Sprintf("the job has %s %s", bytesize.Format(s.largestBytes), what)
+	text := fmt.Sprintf("the job has %s %s", humanize.IBytes(s.largestBytes), what)
 	if s.Subject != coordinator.JobSubject+s.largest.Spec.Name {
-		text += fmt.Sprintf(", the largest part of the %s that %s have", bytesize.Format(s.Used), coordinator.SubjectText(s.Subject))
+		text += fmt.Sprintf(", the largest part of the %s that %s have", humanize.IBytes(s.Used), coordinator.SubjectText(s.Subject))
 	}
 	return coordinator.QuotaExceeded(s.Usage, fmt.Sprintf("%s, and the quota is %s. Nothing is lost. %s; or ask an administrator for `%s`, then run `holdfast resume`",
-		text, bytesize.Format(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
+		text, humanize.IBytes(s.Limit), remedy, coordinator.RaiseCommand(s.Usage)))
 }
 
 // settingToGrow names the setting that the user should change to move a job's state out of the log. If the job named no backend,

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -66,7 +67,7 @@ func (j *job) checkpointLink(n uint64) cell {
 func (j *job) checkpointFacts(c checkpoint) []fact {
 	facts := []fact{
 		{"ID", j.checkpointLink(c.GetId())}, {"Status", c.status()}, {"Type", text(c.kind())}, {"Trigger time", text(moment(c.GetTriggeredMs()))},
-		{"End to end duration", c.duration()}, {"Acknowledged", c.acknowledged()}, {"State size", text(bytesize.Format(c.state))}, {"Changed", text(bytesize.Format(c.flushed))},
+		{"End to end duration", c.duration()}, {"Acknowledged", c.acknowledged()}, {"State size", text(humanize.IBytes(c.state))}, {"Changed", text(humanize.IBytes(c.flushed))},
 	}
 	for _, f := range []fact{
 		{"Path", code(c.GetExternalPath())}, {"Savepoint", code(c.GetSavepointPath())},
@@ -137,7 +138,7 @@ func historyPage(j *job, p *page, list *holdfastv1.ListCheckpointsResponse) {
 	for _, x := range list.GetCheckpoints() {
 		c := sumUp(x)
 		t.add(j.checkpointLink(c.GetId()), c.status(), text(c.kind()), c.acknowledged(), text(moment(c.GetTriggeredMs())), c.duration(),
-			text(bytesize.Format(c.state)), text(bytesize.Format(c.flushed)), text(bytesize.Format(c.uploaded)), text(bytesize.Format(c.inFlight)), yesNo(c.GetRetained()))
+			text(humanize.IBytes(c.state)), text(humanize.IBytes(c.flushed)), text(humanize.IBytes(c.uploaded)), text(humanize.IBytes(c.inFlight)), yesNo(c.GetRetained()))
 		if c.GetEndedMs() != 0 {
 			durations = append(durations, point{int64(c.GetId()), float64(max(c.GetEndedMs()-c.GetTriggeredMs(), 0)), c.status().Tone})
 			sizes = append(sizes, point{int64(c.GetId()), float64(c.state), c.status().Tone})
@@ -148,7 +149,7 @@ func historyPage(j *job, p *page, list *holdfastv1.ListCheckpointsResponse) {
 		slices.Reverse(sizes)
 		p.add(block{Title: "Recent checkpoints", Charts: []*chart{
 			barChart("End to end duration", durations, false, func(ms float64) string { return span(int64(ms)) }),
-			barChart("State size", sizes, true, func(n float64) string { return bytesize.Format(uint64(n)) }),
+			barChart("State size", sizes, true, func(n float64) string { return humanize.IBytes(uint64(n)) }),
 		}})
 	}
 	p.add(block{Title: t.Name, Table: t, Note: "The history is in the replicated log: every node shows the same one, whichever leads."})
@@ -163,8 +164,8 @@ func summaryPage(_ *job, p *page, list *holdfastv1.ListCheckpointsResponse) {
 		}
 	}
 	row("End to end duration", s.GetEndToEndMs(), span)
-	row("State size", s.GetStateBytes(), bytesize.Format)
-	row("Changed since the checkpoint before", s.GetFlushedBytes(), bytesize.Format)
+	row("State size", s.GetStateBytes(), humanize.IBytes)
+	row("Changed since the checkpoint before", s.GetFlushedBytes(), humanize.IBytes)
 	p.add(t.card())
 }
 
@@ -216,8 +217,8 @@ func checkpointPage(j *job, p *page) error {
 			delay = text(micros(times.GetStartDelayUs()))
 		}
 		t.add(j.subtaskLink(a.GetOperatorUid(), a.GetSubtaskIndex()), text(span(a.GetAckedMs()-c.GetTriggeredMs())), delay,
-			known(times.AlignmentUs, micros), known(times.SyncUs, micros), known(times.AsyncUs, micros), text(bytesize.Format(a.GetStateBytes())),
-			text(bytesize.Format(a.GetFlushedBytes())), text(bytesize.Format(a.GetUploadedBytes())), text(bytesize.Format(a.GetInFlightBytes())), number(a.GetOutputRecords()))
+			known(times.AlignmentUs, micros), known(times.SyncUs, micros), known(times.AsyncUs, micros), text(humanize.IBytes(a.GetStateBytes())),
+			text(humanize.IBytes(a.GetFlushedBytes())), text(humanize.IBytes(a.GetUploadedBytes())), text(humanize.IBytes(a.GetInFlightBytes())), number(a.GetOutputRecords()))
 	}
 	p.add(block{Title: fmt.Sprintf("Checkpoint %d", n), Facts: j.checkpointFacts(c)[1:]}, t.compact().card())
 	if len(d.GetMissing()) > 0 {

@@ -8,7 +8,8 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -85,7 +86,7 @@ func (r *reader) whole(o origin) (contents, error) {
 	})
 	if err == nil && !fits() {
 		return nil, refusal(http.StatusUnprocessableEntity, "The console compares states of up to %s keys and %s, and %s has more. The command “holdfast diff” compares savepoints of any size.",
-			count(maxComparedKeys), bytesize.Format(maxComparedBytes), o)
+			count(maxComparedKeys), humanize.IBytes(maxComparedBytes), o)
 	}
 	return all, err
 }

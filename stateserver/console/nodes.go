@@ -8,7 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -131,7 +132,7 @@ func nodesPage(v *visit) (*page, error) {
 	}}, members.card(), block{Title: "This node", Facts: []fact{
 		{"Cluster id", code(c.GetClusterId())}, {"Node id", code(c.GetNodeId())}, {"Version", text(c.GetServerVersion())},
 		{"Metrics address", code(c.GetMetricsAddress())}, {"Log snapshot at index", id(c.GetSnapshotIndex())},
-		{"Largest key", text(bytesize.Format(uint64(c.GetLimits().GetKeyBytes())))}, {"Largest message", text(bytesize.Format(uint64(c.GetLimits().GetMessageBytes())))},
+		{"Largest key", text(humanize.IBytes(uint64(c.GetLimits().GetKeyBytes())))}, {"Largest message", text(humanize.IBytes(uint64(c.GetLimits().GetMessageBytes())))},
 	}})
 	return p, nil
 }

@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 	"github.com/holdfast-io/holdfast/stateserver/values"
@@ -38,7 +39,7 @@ func (j *job) subtaskTable(c *jobview.Chain) *table {
 	for _, s := range c.Subtasks {
 		f := jobview.FlowOf(s)
 		t.add(number(s.GetIndex()), badge(word(s.GetStatus(), "SUBTASK_STATUS_")), text(nodeName(s.GetNodeName(), s.GetNodeId())).noted(plain(jobview.ProcessName(j.JobDescription, s.GetProcessId()))),
-			known(f.In, perSecond), known(f.Out, perSecond), known(f.BytesIn, func(n float64) string { return bytesize.Format(uint64(n)) }), known(f.QueuePercent, percent),
+			known(f.In, perSecond), known(f.Out, perSecond), known(f.BytesIn, func(n float64) string { return humanize.IBytes(uint64(n)) }), known(f.QueuePercent, percent),
 			loadCell(f), pressureCell(f), id(s.GetRestoredCheckpoint()))
 	}
 	return t.compact()
@@ -97,11 +98,11 @@ func stateSizeTable(c *jobview.Chain) *table {
 			if z.GetUnknown() {
 				continue
 			}
-			limit := text(bytesize.Format(z.GetLimitBytes()))
+			limit := text(humanize.IBytes(z.GetLimitBytes()))
 			if z.GetLimitBytes() > 0 && z.GetBytes()*5 > z.GetLimitBytes()*4 {
 				limit = cell{Text: percent(z.GetBytes()*100/z.GetLimitBytes()) + " of " + limit.Text, Tone: warn}
 			}
-			t.add(code(z.GetName()), number(s.GetIndex()), number(z.GetEntries()), text(bytesize.Format(z.GetBytes())), limit)
+			t.add(code(z.GetName()), number(s.GetIndex()), number(z.GetEntries()), text(humanize.IBytes(z.GetBytes())), limit)
 		}
 	}
 	return t

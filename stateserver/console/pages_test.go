@@ -231,7 +231,7 @@ func TestDiff_RefusesWhatIsTooLarge(t *testing.T) {
 		n++
 		return &holdfastv1.ScanResponse{Entries: []*holdfastv1.StateEntry{{Key: fmt.Append(nil, n), Value: make([]byte, 2<<20)}}, NextPageToken: []byte{1}}
 	})
-	r.want(r.get("/jobs/j/state/diff?a=7&b=live"), 422, "up to 100,000 keys and 32.0 MiB, and checkpoint 7 has more")
+	r.want(r.get("/jobs/j/state/diff?a=7&b=live"), 422, "up to 100,000 keys and 32 MiB, and checkpoint 7 has more")
 }
 
 func TestPages_ShowDroppedRecords(t *testing.T) {

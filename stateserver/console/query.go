@@ -3,7 +3,8 @@ package console
 import (
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -33,7 +34,7 @@ func (j *job) queryTable() *table {
 		if shown := j.operatorName(part.OperatorUID); shown != name.Text {
 			name = text(shown).noted(name.Text)
 		}
-		t.add(name, text(lines(part.Description)), number(part.RowsIn), number(part.RowsOut), text(bytesize.Format(part.StateBytes)))
+		t.add(name, text(lines(part.Description)), number(part.RowsIn), number(part.RowsOut), text(humanize.IBytes(part.StateBytes)))
 	}
 	return t
 }

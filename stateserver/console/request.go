@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 )
 
@@ -90,7 +90,7 @@ func (v *visit) admit(private bool) error {
 	_ = http.NewResponseController(v.w).SetReadDeadline(time.Now().Add(longWait)) // every server of a node supports deadlines
 	v.r.Body = http.MaxBytesReader(v.w, v.r.Body, maxFormBytes)
 	if err := v.r.ParseForm(); err != nil {
-		return refusal(http.StatusBadRequest, "The form cannot be read, or is larger than %s. Nothing was done.", bytesize.Format(maxFormBytes))
+		return refusal(http.StatusBadRequest, "The form cannot be read, or is larger than %s. Nothing was done.", humanize.IBytes(maxFormBytes))
 	}
 	if !v.sessions.issued(v.browser, v.r.PostForm.Get(formTokenField)) {
 		return refusal(http.StatusForbidden, "This form is out of date, or did not come from the console. Nothing was done: open it again. The console needs cookies.")

@@ -8,7 +8,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -81,7 +82,7 @@ func sinkStatus(s *holdfastv1.SinkDescription) cell {
 }
 
 func sinkFacts(s *holdfastv1.SinkDescription) []fact {
-	waiting := fact{"Waiting", text(plural(s.GetRecords(), "record")).noted(fmt.Sprintf("%s, of %s", bytesize.Format(s.GetBytes()), plural(s.GetUnits(), "checkpoint")))}
+	waiting := fact{"Waiting", text(plural(s.GetRecords(), "record")).noted(fmt.Sprintf("%s, of %s", humanize.IBytes(s.GetBytes()), plural(s.GetUnits(), "checkpoint")))}
 	if !isKafka(s) {
 		return []fact{{targetNoun(s), code(strings.TrimSpace(s.GetUrl() + " " + strings.Join(s.GetTopics(), "")))}, waiting, {"Sink id", code(s.GetId())}}
 	}
@@ -100,7 +101,7 @@ func sinksPage(j *job, p *page) error {
 		} else if s.GetRejectedRows() > 0 {
 			name.Note = plural(s.GetRejectedRows(), "row") + " rejected"
 		}
-		t.add(name, sinkStatus(s), topics(s.GetTopics()), id(s.GetPublished()), number(s.GetUnits()), number(s.GetRecords()), text(bytesize.Format(s.GetBytes())),
+		t.add(name, sinkStatus(s), topics(s.GetTopics()), id(s.GetPublished()), number(s.GetUnits()), number(s.GetRecords()), text(humanize.IBytes(s.GetBytes())),
 			text(nodeName(s.GetNodeName(), s.GetNodeId())))
 		if s.GetProblem() != nil && len(problems) < mostProblems {
 			problems = append(problems, block{Title: "Sink " + sinkName(s), Badge: sinkStatus(s), Text: sentence(s.GetProblem().GetMessage()), Facts: sinkFacts(s), Links: j.sinkButtons(s)})

@@ -9,7 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
@@ -153,7 +154,7 @@ func shown(v any) cell {
 	whole := valueText(v)
 	c := cell{Text: cut(whole, shownLength), Code: true}
 	if c.Text != whole {
-		c.Note = "The export has all " + bytesize.Format(uint64(len(whole))) + "."
+		c.Note = "The export has all " + humanize.IBytes(uint64(len(whole))) + "."
 	}
 	if _, isText := v.(string); isText {
 		c.Text = cmp.Or(plain(c.Text), `""`)

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
@@ -32,7 +33,7 @@ func (j *job) viewTable(views []jobview.View) *table {
 			t.add(name, viewBadge(v.State), text(v.Mode), text(""), text(""), text(""))
 			continue
 		}
-		t.add(name, viewBadge(v.State), text(v.Mode), text(span(v.LagMs)), text(bytesize.Format(v.TableBytes)), text(bytesize.Format(v.StateBytes)))
+		t.add(name, viewBadge(v.State), text(v.Mode), text(span(v.LagMs)), text(humanize.IBytes(v.TableBytes)), text(humanize.IBytes(v.StateBytes)))
 	}
 	return t
 }

@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -59,9 +60,9 @@ func (s Source) Text() string {
 	case s.SlotProblem != "":
 		parts = append(parts, fmt.Sprintf("slot %s: %s", s.Slot, s.SlotProblem))
 	case s.SafeBytes != nil:
-		parts = append(parts, fmt.Sprintf("slot %s retains %s of WAL, and is lost after %s more", s.Slot, bytesize.Format(*s.RetainedBytes), bytesize.Format(uint64(max(*s.SafeBytes, 0)))))
+		parts = append(parts, fmt.Sprintf("slot %s retains %s of WAL, and is lost after %s more", s.Slot, humanize.IBytes(*s.RetainedBytes), humanize.IBytes(uint64(max(*s.SafeBytes, 0)))))
 	case s.Slot != "":
-		parts = append(parts, fmt.Sprintf("slot %s retains %s of WAL", s.Slot, bytesize.Format(*s.RetainedBytes)))
+		parts = append(parts, fmt.Sprintf("slot %s retains %s of WAL", s.Slot, humanize.IBytes(*s.RetainedBytes)))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
@@ -16,7 +17,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -148,7 +148,7 @@ func (a *Commands) printQuotas(list *holdfastv1.ListQuotasResponse) error {
 	t := render.Table{Header: []string{"SUBJECT", "LOG", "STORAGE", "SUBTASKS"}}
 	for _, q := range list.GetQuotas() {
 		quotas = append(quotas, quotaView{q.Subject, q.LogBytes, q.StorageBytes, q.Subtasks})
-		t.Add(q.Subject, limit(q.LogBytes, bytesize.Format), limit(q.StorageBytes, bytesize.Format), limit(q.Subtasks, func(n uint64) string { return fmt.Sprint(n) }))
+		t.Add(q.Subject, limit(q.LogBytes, humanize.IBytes), limit(q.StorageBytes, humanize.IBytes), limit(q.Subtasks, func(n uint64) string { return fmt.Sprint(n) }))
 	}
 	return a.Print(map[string]any{"quotas": quotas, "usage": usage}, func(w io.Writer) error {
 		used := view.UsageTable(usage)

@@ -6,6 +6,7 @@ import (
 	"io"
 	"time"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
@@ -13,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/connect"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -75,7 +75,7 @@ func (a *Commands) printBackups(list *holdfastv1.ListBackupsResponse) error {
 			}
 		}
 		v.Backups = append(v.Backups, x)
-		t.Add(render.Time(b.TimeMs), bytesize.Format(b.Bytes), fmt.Sprintf("%d of %d", written, len(b.Savepoints)), b.Path)
+		t.Add(render.Time(b.TimeMs), humanize.IBytes(b.Bytes), fmt.Sprintf("%d of %d", written, len(b.Savepoints)), b.Path)
 	}
 	return a.Print(v, func(w io.Writer) error {
 		if list.Directory == "" {

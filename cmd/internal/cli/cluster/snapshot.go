@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 	"google.golang.org/grpc"
 
@@ -20,7 +21,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/nodes"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
 )
@@ -121,7 +121,7 @@ func receiveSnapshot(ctx context.Context, conn grpc.ClientConnInterface, stale b
 			return err
 		}
 		got += uint64(len(m.GetData()))
-		p.Set(fmt.Sprintf("got %s of %s of the snapshot", bytesize.Format(got), bytesize.Format(total)))
+		p.Set(fmt.Sprintf("got %s of %s of the snapshot", humanize.IBytes(got), humanize.IBytes(total)))
 	}
 	if got != total {
 		return fmt.Errorf("the snapshot ended after %d of %d bytes", got, total)
@@ -211,13 +211,13 @@ func (a *Commands) printSnapshot(file string, info raftstore.SnapshotInfo) error
 			}
 		}
 		v.Jobs = append(v.Jobs, jv)
-		t.Add(jv.Name, jv.Status, jv.LatestCompletedCheckpoint, kept, bytesize.Format(j.KeyedBytes), view.UnpublishedUnits(jv.Sinks), jv.JobID)
+		t.Add(jv.Name, jv.Status, jv.LatestCompletedCheckpoint, kept, humanize.IBytes(j.KeyedBytes), view.UnpublishedUnits(jv.Sinks), jv.JobID)
 	}
 	return a.Print(v, func(w io.Writer) error {
 		fmt.Fprintf(w, "snapshot %s of cluster %s at index %d, term %d; checksum %s matches\n", v.File, v.ClusterID, v.Index, v.Term, v.Checksum)
 		var sizes []string
 		for _, kind := range slices.Sorted(maps.Keys(v.Bytes)) {
-			sizes = append(sizes, fmt.Sprintf("%s %s", kind, bytesize.Format(v.Bytes[kind])))
+			sizes = append(sizes, fmt.Sprintf("%s %s", kind, humanize.IBytes(v.Bytes[kind])))
 		}
 		fmt.Fprintf(w, "bytes by kind: %s\n\n", strings.Join(sizes, ", "))
 		return a.Table(w, t)

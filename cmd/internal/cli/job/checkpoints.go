@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
@@ -15,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -107,7 +107,7 @@ func (a *Commands) writeCheckpoints(w io.Writer, v view.CheckpointList) error {
 			reason = "savepoint: " + c.SavepointError.Line()
 		}
 		t.Add(c.ID, c.Status, c.TriggerText(), render.Time(c.TriggeredMs), fmt.Sprintf("%d/%d", c.Acks, c.Subtasks), duration,
-			bytesize.Format(c.StateBytes), bytesize.Format(c.FlushedBytes), bytesize.Format(c.UploadedBytes), retained, view.OrDash(c.Directory()), reason)
+			humanize.IBytes(c.StateBytes), humanize.IBytes(c.FlushedBytes), humanize.IBytes(c.UploadedBytes), retained, view.OrDash(c.Directory()), reason)
 	}
 	if err := a.Table(w, t); err != nil {
 		return err
@@ -124,7 +124,7 @@ func (a *Commands) writeCheckpoints(w io.Writer, v view.CheckpointList) error {
 		name  string
 		stats view.Stats
 		unit  func(uint64) string
-	}{{"end to end", v.Summary.EndToEndMs, ms}, {"state", v.Summary.StateBytes, bytesize.Format}, {"flushed", v.Summary.FlushedBytes, bytesize.Format}} {
+	}{{"end to end", v.Summary.EndToEndMs, ms}, {"state", v.Summary.StateBytes, humanize.IBytes}, {"flushed", v.Summary.FlushedBytes, humanize.IBytes}} {
 		s.Add(row.name, row.unit(row.stats.Min), row.unit(row.stats.Avg), row.unit(row.stats.Max))
 	}
 	return a.Table(w, s)
@@ -136,9 +136,9 @@ func (a *Commands) writeCheckpointDetail(w io.Writer, v view.CheckpointDetail) e
 	if v.EndedMs > 0 {
 		fmt.Fprintf(w, "end to end   %d ms\n", v.DurationMs)
 	}
-	fmt.Fprintf(w, "state        %s\nflushed      %s\nuploaded     %s\n", bytesize.Format(v.StateBytes), bytesize.Format(v.FlushedBytes), bytesize.Format(v.UploadedBytes))
+	fmt.Fprintf(w, "state        %s\nflushed      %s\nuploaded     %s\n", humanize.IBytes(v.StateBytes), humanize.IBytes(v.FlushedBytes), humanize.IBytes(v.UploadedBytes))
 	if v.MaxAlignmentMs != nil {
-		fmt.Fprintf(w, "alignment    up to %s\nin flight    %s\n", millis(v.MaxAlignmentMs), bytesize.Format(v.InFlightBytes))
+		fmt.Fprintf(w, "alignment    up to %s\nin flight    %s\n", millis(v.MaxAlignmentMs), humanize.IBytes(v.InFlightBytes))
 	}
 	if v.Retained {
 		fmt.Fprintln(w, "retained     yes")
@@ -162,7 +162,7 @@ func (a *Commands) writeCheckpointDetail(w io.Writer, v view.CheckpointDetail) e
 	add := func(cells ...any) { t.Add(cells[:len(t.Header)]...) }
 	for _, s := range v.SubtaskList {
 		add(s.Name(), render.Time(s.AckedMs), fmt.Sprintf("%d ms", s.EndToEndMs), millis(s.StartDelayMs), millis(s.SyncMs), millis(s.AsyncMs),
-			bytesize.Format(s.StateBytes), bytesize.Format(s.FlushedBytes), bytesize.Format(s.Uploaded), millis(s.AlignmentMs), bytesize.Format(s.InFlight))
+			humanize.IBytes(s.StateBytes), humanize.IBytes(s.FlushedBytes), humanize.IBytes(s.Uploaded), millis(s.AlignmentMs), humanize.IBytes(s.InFlight))
 	}
 	for _, s := range v.Missing {
 		add(s.Name(), "not yet", "-", "-", "-", "-", "-", "-", "-", "-", "-")

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
@@ -16,7 +17,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/internal/budget"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -205,7 +205,7 @@ func descriptionTables(v descriptionView) []render.Table {
 				sizes.Add(name, z.Name, "-", "-", "-")
 				continue
 			}
-			sizes.Add(name, z.Name, z.Entries, bytesize.Format(z.Bytes), z.limit())
+			sizes.Add(name, z.Name, z.Entries, humanize.IBytes(z.Bytes), z.limit())
 		}
 		for _, p := range s.Positions {
 			if readsFiles[s.OperatorUID] && p.NextOffset == 0 { // a file source has a fixed number of splits, so some may be unused
@@ -222,7 +222,7 @@ func descriptionTables(v descriptionView) []render.Table {
 
 // `limit` formats the size limit of a state. It includes the usage once the usage reaches 80%.
 func (z stateSizeView) limit() string {
-	text := bytesize.Format(z.LimitBytes)
+	text := humanize.IBytes(z.LimitBytes)
 	if z.LimitBytes > 0 && z.Bytes*5 > z.LimitBytes*4 {
 		text += fmt.Sprintf(", %d %% full", z.Bytes*100/z.LimitBytes)
 	}

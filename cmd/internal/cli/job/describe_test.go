@@ -112,7 +112,7 @@ func TestWriteTransfers_ShowsProgress(t *testing.T) {
 	(&Commands{&core.App{}}).writeTransfers(&out, subtasks)
 	want := "restoring counts/0, checkpoint 41: 1.0 GiB of 4.0 GiB in 2m10s " +
 		"restoring counts/2, checkpoint 41: 2.0 MiB, 5 entries in 1s " +
-		"uploading counts/3, checkpoint 42: 310.0 MiB in 35s"
+		"uploading counts/3, checkpoint 42: 310 MiB in 35s"
 	if got := strings.Join(strings.Fields(out.String()), " "); got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
 	}

@@ -5,9 +5,10 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/stateserver/jobview"
 )
 
@@ -23,7 +24,7 @@ func (a *Commands) writeHolds(w io.Writer, query []jobview.QueryPart) {
 func queryTable(query []jobview.QueryPart) render.Table {
 	t := render.Table{Header: []string{"OPERATOR", "SUBTASKS", "ROWS IN", "ROWS OUT", "STATE", "PART OF THE QUERY"}}
 	for _, part := range query {
-		t.Add(part.OperatorUID, part.Subtasks, part.RowsIn, part.RowsOut, bytesize.Format(part.StateBytes), render.Printable(part.Description))
+		t.Add(part.OperatorUID, part.Subtasks, part.RowsIn, part.RowsOut, humanize.IBytes(part.StateBytes), render.Printable(part.Description))
 	}
 	return t
 }
@@ -44,7 +45,7 @@ func viewTable(results *jobview.Results) render.Table {
 			t.Add(render.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, "-", "-", "-")
 			continue
 		}
-		t.Add(render.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, view.DurationText(v.LagMs), bytesize.Format(v.TableBytes), bytesize.Format(v.StateBytes))
+		t.Add(render.Printable(v.Name), cmp.Or(v.Mode, "-"), v.State, view.DurationText(v.LagMs), humanize.IBytes(v.TableBytes), humanize.IBytes(v.StateBytes))
 	}
 	return t
 }

@@ -3,8 +3,9 @@ package job
 import (
 	"io"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -39,12 +40,12 @@ func (a *Commands) writeTransfers(w io.Writer, subtasks []subtaskView) {
 		if n > shownTransfers {
 			continue
 		}
-		label, checkpoint, done := "restoring", s.RestoredCheckpoint, bytesize.Format(t.Bytes)
+		label, checkpoint, done := "restoring", s.RestoredCheckpoint, humanize.IBytes(t.Bytes)
 		if t.UploadCheckpoint != 0 {
 			label, checkpoint = "uploading", t.UploadCheckpoint
 		}
 		if t.TotalBytes >= t.Bytes && t.TotalBytes > 0 {
-			done += " of " + bytesize.Format(t.TotalBytes)
+			done += " of " + humanize.IBytes(t.TotalBytes)
 		}
 		if t.Entries > 0 {
 			done += ", " + view.Plural(t.Entries, "entry", "entries")

@@ -6,12 +6,12 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcheck"
@@ -78,11 +78,11 @@ func writeDisk(text *strings.Builder, report *pgcheck.Report) {
 	if report.Disk == nil {
 		return
 	}
-	fmt.Fprintf(text, "disk: about %s in all; a cluster needs the same again for its checkpoints\n", bytesize.Format(report.Disk.TotalBytes))
-	fmt.Fprintf(text, "    %s for the tables, which the views share\n", bytesize.Format(report.Disk.TablesBytes))
+	fmt.Fprintf(text, "disk: about %s in all; a cluster needs the same again for its checkpoints\n", humanize.IBytes(report.Disk.TotalBytes))
+	fmt.Fprintf(text, "    %s for the tables, which the views share\n", humanize.IBytes(report.Disk.TablesBytes))
 	for _, v := range report.Views {
 		if v.DiskBytes != nil {
-			fmt.Fprintf(text, "    %s for %s\n", bytesize.Format(*v.DiskBytes), render.Printable(v.Schema+"."+v.Name))
+			fmt.Fprintf(text, "    %s for %s\n", humanize.IBytes(*v.DiskBytes), render.Printable(v.Schema+"."+v.Name))
 		}
 	}
 	for _, table := range report.Disk.Unanalyzed {

@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
@@ -13,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/jobs"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/values"
 )
@@ -282,7 +282,7 @@ func (a *Commands) printStates(list []stateView) error {
 			entries = fmt.Sprint(*s.Entries)
 		}
 		if s.Bytes != nil {
-			size = bytesize.Format(*s.Bytes)
+			size = humanize.IBytes(*s.Bytes)
 		}
 		t.Add(s.UID, s.Name, s.text, entries, size)
 	}

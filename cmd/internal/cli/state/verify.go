@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 
+	"github.com/dustin/go-humanize"
 	"github.com/spf13/cobra"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/core"
@@ -13,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/cmd/internal/exit"
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/cmd/internal/snapshots"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -72,7 +72,7 @@ func (a *Commands) verify(ctx context.Context, path string) error {
 			}
 			fmt.Fprintln(w)
 		}
-		_, err := fmt.Fprintf(w, "%s: _metadata and %d further files with %s were checked: %d problems\n", path, v.Files, bytesize.Format(v.Bytes), len(v.Problems))
+		_, err := fmt.Fprintf(w, "%s: _metadata and %d further files with %s were checked: %d problems\n", path, v.Files, humanize.IBytes(v.Bytes), len(v.Problems))
 		return err
 	})
 	if err == nil && len(v.Problems) > 0 {

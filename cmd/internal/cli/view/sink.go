@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
@@ -105,5 +106,5 @@ func (s *Sink) Row() []any {
 	if s.Opened {
 		published = DashZero(s.Published)
 	}
-	return []any{s.Name(), published, s.Units, s.Records, bytesize.Format(s.Bytes), DashZero(s.Border), NodeText(s.NodeName, s.NodeID), problem}
+	return []any{s.Name(), published, s.Units, s.Records, humanize.IBytes(s.Bytes), DashZero(s.Border), NodeText(s.NodeName, s.NodeID), problem}
 }

@@ -4,9 +4,10 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/cmd/internal/render"
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/internal/bytesize"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -38,7 +39,7 @@ func (u Usage) Amount(n uint64) string {
 	if u.Resource == "subtasks" {
 		return fmt.Sprint(n)
 	}
-	return bytesize.Format(n)
+	return humanize.IBytes(n)
 }
 
 // Percent returns the usage as a percentage of the limit.

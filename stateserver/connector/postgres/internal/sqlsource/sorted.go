@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/internal/bytesize"
+	"github.com/dustin/go-humanize"
+
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/capture"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/internal/pgquery"
 )
@@ -46,7 +47,7 @@ func (r *consumer) triesSortedScan(ctx context.Context, t *capture.Followed) (bo
 	}
 	size := int64(unread) * found.Width
 	cost := fmt.Sprintf("the rows of %s are not stored in the order of their key, and sorting them takes about %s of temporary files in the database",
-		t.Name, bytesize.Format(uint64(size)))
+		t.Name, humanize.IBytes(uint64(size)))
 	if size > max(mostSortedBytes, found.Allowed) {
 		r.Options.Notice("unsorted", cost+". The job reads them through the index instead, which is slower; to let it sort, give its user a higher temp_file_limit")
 		return false, nil
