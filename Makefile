@@ -129,7 +129,7 @@ test-ci: needs-ci ## the fixed list of scripts/suite/ci.txt: real servers, all l
 verify: needs-ci test test-ci ## what CI runs: test, and then test-ci
 
 .PHONY: test-all
-test-all: needs-all ## every test: hours; with SUITE_FLAGS=-resume it continues after an interruption
+test-all: needs-all ## every test: hours
 	$(call suite,test-all)
 
 .PHONY: explore
@@ -143,8 +143,8 @@ test-one: ## one line of a list or a summary, as in: make test-one TEST='./integ
 # Groups, as in: make release-check PARTS='chaos matrix'
 PARTS ?= release-check
 .PHONY: release-check
-release-check: needs-all ## test-all, its longer runs and the planted bugs: hours; after an interruption it continues where it was
-	$(call suite,-resume $(PARTS))
+release-check: needs-all ## test-all, its longer runs and the planted bugs: hours
+	$(call suite,$(PARTS))
 
 .PHONY: test-unit
 test-unit: ## every package's own tests, at full length

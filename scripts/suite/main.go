@@ -23,7 +23,6 @@ var errFailed = errors.New("tests have failed")
 
 type options struct {
 	list, record bool
-	resume       bool
 	lanes        int
 	seed         uint64
 	names        []string
@@ -48,7 +47,6 @@ func parseOptions(args []string) (options, error) {
 	flags := flag.NewFlagSet("suite", flag.ExitOnError)
 	flags.BoolVar(&o.list, "list", false, "print what would run, and run nothing")
 	flags.BoolVar(&o.record, "record", false, "write the measured times to "+durationsFile)
-	flags.BoolVar(&o.resume, "resume", false, "leave out the jobs that have passed on the same files")
 	flags.IntVar(&o.lanes, "lanes", 0, "how many jobs run besides the linter and the models; by default one for each core, and more while cores are idle")
 	flags.Uint64Var(&o.seed, "seed", 0, "the first seed of generated tests, instead of the fixed one")
 	var goFlags []string
@@ -98,14 +96,14 @@ func run(ctx context.Context, args []string) error {
 		printJobs(jobs)
 		return nil
 	}
-	r, err := newRunner(o, files)
+	r, err := newRunner(o.testFlags)
 	if err != nil {
 		return err
 	}
 	r.packages = packagesToCompile(jobs)
 	tasks := tasksOf(jobs, r)
 	fmt.Printf("%d set-ups and %d jobs. Their output is in %s.\n", len(tasks)-len(jobs), len(jobs), r.logs)
-	p := newProgress(os.Stdout, tasks)
+	p := newReport(os.Stdout)
 	schedule(ctx, tasks, newLanes(o.lanes), p)
 	r.close()
 	if o.record {

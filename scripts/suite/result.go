@@ -11,9 +11,7 @@ type result struct {
 	passed         int
 	skipped        []string
 	failures       []failure
-	// remembered is set if the job did not run, because it has passed on the same files before.
-	remembered bool
-	wall, cpu  time.Duration
+	wall, cpu      time.Duration
 	// costs has the cost of each entry that has passed, by its key.
 	costs map[string]cost
 	log   string

@@ -17,9 +17,7 @@ import (
 // runner starts the processes of jobs and set-ups, and keeps their logs.
 type runner struct {
 	flags testFlags
-	// memory is nil unless the run resumes an earlier one.
-	memory *memory
-	logs   string
+	logs  string
 	// scratch is a directory for test binaries and the data of servers.
 	scratch string
 	// packages are compiled before the first test.
@@ -32,8 +30,8 @@ type runner struct {
 	stops     []string
 }
 
-func newRunner(o options, files []string) (*runner, error) {
-	r := &runner{flags: o.testFlags, logs: "build/suite", addresses: map[string]string{}}
+func newRunner(flags testFlags) (*runner, error) {
+	r := &runner{flags: flags, logs: "build/suite", addresses: map[string]string{}}
 	if err := os.MkdirAll(r.logs, 0o755); err != nil {
 		return nil, err
 	}
@@ -42,31 +40,13 @@ func newRunner(o options, files []string) (*runner, error) {
 	if err != nil {
 		return nil, err
 	}
-	if o.resume {
-		r.memory, err = openMemory(files)
-		if err != nil {
-			return nil, err
-		}
-	}
 	r.scratch, err = os.MkdirTemp("", "holdfast-suite-")
 	return r, err
 }
 
-// hasPassed reports whether the job has passed on the same files before.
-func (r *runner) hasPassed(j *job) bool {
-	_, err := os.Stat(r.stamp(j))
-	return err == nil
-}
-
 func (r *runner) runJob(ctx context.Context, j *job) result {
 	res := result{title: j.String(), heading: j.group.name}
-	if r.hasPassed(j) {
-		res.remembered = true
-		res.passed = len(j.entries)
-		return res
-	}
 	args := j.args(r.flags)
-	stamp := r.stamp(j)
 	if j.group.command != "" {
 		// Checks in the background need no timely turn on a core, and tests with clusters do.
 		if j.group.background {
@@ -84,18 +64,7 @@ func (r *runner) runJob(ctx context.Context, j *job) result {
 	if len(j.entries) == 1 && len(res.failures) == 0 {
 		res.costs = map[string]cost{j.entries[0].key(): {res.wall.Seconds(), res.cpu.Seconds()}}
 	}
-	if stamp != "" && len(res.failures) == 0 {
-		_ = os.WriteFile(stamp, nil, 0o644) // without it, the job only runs again
-	}
 	return res
-}
-
-// stamp returns the file that records a pass of the job, or nothing if passes of the job are not remembered.
-func (r *runner) stamp(j *job) string {
-	if r.memory == nil {
-		return ""
-	}
-	return r.memory.stamp(j.entries[0], slices.Concat(j.group.env, j.args(r.flags)))
 }
 
 func (r *runner) env(g *group) []string {

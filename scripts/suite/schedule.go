@@ -8,13 +8,11 @@ import (
 
 // task is a job or a set-up, as the schedule sees it.
 type task struct {
-	title string
 	// setUp is the name by which other tasks need this one.
 	setUp      string
 	needs      []string
 	lock       string
 	background bool
-	seconds    float64
 	run        func(context.Context) result
 }
 
@@ -31,21 +29,18 @@ func tasksOf(jobs []*job, r *runner) []*task {
 			add(earlier)
 		}
 		run := func(ctx context.Context) result { return r.runSetUp(ctx, name) }
-		preparing = append(preparing, &task{title: "set-up: " + name, setUp: name, needs: s.needs, seconds: 10, run: run})
+		preparing = append(preparing, &task{setUp: name, needs: s.needs, run: run})
 	}
 	for _, j := range jobs {
 		needs := j.group.needs
 		if j.group.command == "" && r.flags.tests == nil {
 			needs = append([]string{"compile"}, needs...)
 		}
-		if r.hasPassed(j) {
-			needs = nil
-		}
 		for _, name := range needs {
 			add(name)
 		}
 		run := func(ctx context.Context) result { return r.runJob(ctx, j) }
-		t := &task{title: j.String(), needs: needs, lock: j.group.lock, background: j.group.background, seconds: j.seconds(), run: run}
+		t := &task{needs: needs, lock: j.group.lock, background: j.group.background, run: run}
 		testing = append(testing, t)
 	}
 	return append(preparing, testing...)
@@ -53,7 +48,7 @@ func tasksOf(jobs []*job, r *runner) []*task {
 
 // schedule runs the tasks, each as early in the list as its needs, its lock and the lanes allow.
 // A failure stops only the tasks that need the failed set-up.
-func schedule(ctx context.Context, tasks []*task, l *lanes, p *progress) {
+func schedule(ctx context.Context, tasks []*task, l *lanes, p *report) {
 	type ending struct {
 		task   *task
 		result result
@@ -90,10 +85,9 @@ func schedule(ctx context.Context, tasks []*task, l *lanes, p *progress) {
 		case e := <-endings:
 			running = slices.DeleteFunc(running, func(t *task) bool { return t == e.task })
 			done[e.task.setUp] = len(e.result.failures) == 0
-			p.ended(e.task, e.result)
+			p.ended(e.result)
 		case <-looks.C:
 			oneMore = l.hasIdleCore()
-			p.waitingFor(running)
 		}
 	}
 }

@@ -95,30 +95,24 @@ func TestSchedule_KeepsToNeedsLocksAndLanes(t *testing.T) {
 		var mu sync.Mutex
 		started := map[string]int{}
 		begin := time.Now()
+		titles := list("good", "bad", "needs bad", "locks first", "locks second", "free", "background")
 		tasks := []*task{
-			{title: "good", setUp: "good"},
-			{title: "bad", setUp: "bad"},
-			{title: "needs bad", needs: list("bad")},
-			{title: "locks first", needs: list("good"), lock: "port"},
-			{title: "locks second", lock: "port", needs: list("good")},
-			{title: "free"},
-			{title: "background", background: true},
+			{setUp: "good"}, {setUp: "bad"}, {needs: list("bad")}, {needs: list("good"), lock: "port"}, {needs: list("good"), lock: "port"}, {}, {background: true},
 		}
-		for _, each := range tasks {
-			each.seconds = 1
+		for i, each := range tasks {
 			each.run = func(context.Context) result {
 				mu.Lock()
-				started[each.title] = int(time.Since(begin).Seconds())
+				started[titles[i]] = int(time.Since(begin).Seconds())
 				mu.Unlock()
 				time.Sleep(time.Second)
-				if each.title == "bad" {
+				if titles[i] == "bad" {
 					return result{failures: []failure{{name: "bad"}}}
 				}
 				return result{passed: 1}
 			}
 		}
 		var out strings.Builder
-		p := newProgress(&out, tasks)
+		p := newReport(&out)
 		schedule(t.Context(), tasks, newLanes(2), p)
 		if got, want := fmt.Sprint(started), "map[background:0 bad:0 free:1 good:0 locks first:1 locks second:2]"; got != want {
 			t.Errorf("the tasks started at %s, want %s", got, want)
@@ -132,7 +126,7 @@ func TestSchedule_KeepsToNeedsLocksAndLanes(t *testing.T) {
 func TestSummary_SaysWhyATestHasFailed(t *testing.T) {
 	output := slices.Concat(list("got 1, want 2\n"), slices.Repeat(list("a line of a node\n"), 100), list("a line without its end"))
 	var out strings.Builder
-	p := newProgress(&out, nil)
+	p := newReport(&out)
 	p.results = []result{{log: "a.log", failures: []failure{{"TestSum", output}}}}
 	p.summarize()
 	for _, want := range list("FAIL TestSum (a.log)\ngot 1, want 2\n", "[86 more lines]\n", "without its end\n0 passed, 1 failed, 0 skipped\n") {
@@ -148,60 +142,6 @@ func TestRunner_AFailedCommandFailsWithItsOutput(t *testing.T) {
 	res := r.runJob(t.Context(), &job{group: g, entries: []entry{{group: g}}})
 	if res.passed != 0 || len(res.failures) != 1 || !slices.Contains(res.failures[0].output, "the cause\n") {
 		t.Errorf("want one failure with the command's output, got %+v", res)
-	}
-}
-
-func TestMemory_ForgetsAPassWhenAFileOrASettingChanges(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	stamp := func(text, kills string) string {
-		t.Setenv("HOLDFAST_TEST_KILLS", kills)
-		require.NoError(t, os.WriteFile("input", []byte(text), 0o644))
-		m, err := openMemory(list("input"))
-		require.NoError(t, err)
-		return m.stamp(entry{}, list("check"))
-	}
-	first := stamp("a", "1")
-	if stamp("a", "1") != first {
-		t.Error("the same run has another stamp")
-	}
-	if stamp("b", "1") == first || stamp("a", "2") == first {
-		t.Error("another file or setting has kept the stamp")
-	}
-}
-
-func TestMemory_KeepsOnlyTheScenariosOfOtherPackagesWhenATestChanges(t *testing.T) {
-	t.Chdir(t.TempDir())
-	t.Setenv("XDG_CACHE_HOME", t.TempDir())
-	files := list("a/a_test.go", "b/b_test.go", "b/harness.go")
-	for _, file := range files {
-		require.NoError(t, os.MkdirAll(file[:1], 0o755))
-		require.NoError(t, os.WriteFile(file, nil, 0o644))
-	}
-	entries := map[string]entry{
-		"scenario a": {dir: "a", test: "TestA"},
-		"scenario b": {dir: "b", test: "TestB"},
-		"unit a":     {dir: "a"},
-		"check":      {},
-	}
-	keptAfterChanging := func(file string) (kept []string) {
-		before, err := openMemory(files)
-		require.NoError(t, err)
-		require.NoError(t, os.WriteFile(file, []byte("changed"), 0o644))
-		after, err := openMemory(files)
-		require.NoError(t, err)
-		for name, e := range entries {
-			if before.stamp(e, nil) == after.stamp(e, nil) {
-				kept = append(kept, name)
-			}
-		}
-		return kept
-	}
-	if kept := keptAfterChanging("b/b_test.go"); !slices.Equal(kept, list("scenario a")) {
-		t.Errorf("a change to a test of b has kept the passes of %q", kept)
-	}
-	if kept := keptAfterChanging("b/harness.go"); len(kept) > 0 {
-		t.Errorf("a change to the harness has kept the passes of %q", kept)
 	}
 }
 

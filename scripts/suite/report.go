@@ -9,51 +9,22 @@ import (
 	"time"
 )
 
-// progress prints a line for each task that ends, and the summary.
-type progress struct {
-	out            io.Writer
-	start, printed time.Time
-	// total and done are in recorded seconds.
-	total, done float64
-	results     []result
-	notRun      int
+// report prints a line for each task that ends, and the summary.
+type report struct {
+	out     io.Writer
+	start   time.Time
+	results []result
+	notRun  int
 }
 
-func newProgress(out io.Writer, tasks []*task) *progress {
-	p := &progress{out: out, start: time.Now(), printed: time.Now()}
-	for _, t := range tasks {
-		p.total += t.seconds
-	}
-	return p
-}
+func newReport(out io.Writer) *report { return &report{out: out, start: time.Now()} }
 
-func (p *progress) printf(format string, args ...any) {
-	p.printed = time.Now()
-	fmt.Fprintf(p.out, "%3.0f%% %6s  %s\n", 100*p.done/p.total, clock(time.Since(p.start)), fmt.Sprintf(format, args...))
-}
-
-// waitingFor names the running tasks if nothing has been printed for a while.
-func (p *progress) waitingFor(running []*task) {
-	if time.Since(p.printed) < 20*time.Second {
-		return
-	}
-	var titles []string
-	for _, t := range running {
-		titles = append(titles, t.title)
-	}
-	p.printf("...   %s", strings.Join(titles, "; "))
-}
-
-func (p *progress) ended(t *task, r result) {
-	p.done += t.seconds
+func (p *report) ended(r result) {
 	p.results = append(p.results, r)
-	switch {
-	case r.remembered:
-		p.printf("ok    %s (has passed with the same files)", r.title)
-	case len(r.failures) == 0:
-		p.printf("ok    %s (%.0f s, %.0f s of a core)", r.title, r.wall.Seconds(), r.cpu.Seconds())
-	default:
-		p.printf("FAIL  %s (%.0f s); the whole output is in %s", r.title, r.wall.Seconds(), r.log)
+	if len(r.failures) == 0 {
+		fmt.Fprintf(p.out, "ok    %s (%.0f s, %.0f s of a core)\n", r.title, r.wall.Seconds(), r.cpu.Seconds())
+	} else {
+		fmt.Fprintf(p.out, "FAIL  %s (%.0f s); the whole output is in %s\n", r.title, r.wall.Seconds(), r.log)
 	}
 	for _, f := range r.failures {
 		fmt.Fprintf(p.out, "--- %s\n%s", f.name, excerpt(f.output, 30, 30))
@@ -73,7 +44,7 @@ func excerpt(lines []string, first, last int) string {
 }
 
 // summarize prints the times and counts of each group and all failures, and reports whether everything has passed.
-func (p *progress) summarize() bool {
+func (p *report) summarize() bool {
 	var headings []string
 	sums := map[string]*result{}
 	var all result
