@@ -7,9 +7,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/specv1"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -23,7 +23,10 @@ func (m *Machine) applySubmit(index uint64, c *internalv1.SubmitJob) *internalv1
 		return refusal(err)
 	}
 	if m.Has(feature.NamedDefaults) && !feature.NamedDefaults.EnabledAt(c.SpecVersion) { // the cluster version rose after the proposal
-		spec = defaults.InJob(spec, defaults.OfCluster(c.SpecVersion))
+		spec = migration.InJob(spec, editionAt(c.SpecVersion))
+	}
+	if m.Has(feature.MigratedJobs) && !feature.MigratedJobs.EnabledAt(c.SpecVersion) { // the same
+		spec = migration.Job(spec)
 	}
 	if made := m.byID[c.JobId]; made != nil && made.Spec.Name == spec.Name && made.SubmissionId == c.SubmissionId {
 		// This is a retry of an entry whose answer was lost. Return the job that the original entry created, whatever has happened

@@ -1,51 +1,89 @@
 package coordinator
 
 import (
-	"cmp"
-
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// This file writes the editions of defaults into stored jobs. defaults/DESIGN.md has the rules D1 to D9.
+// Cluster versions 12 to 14 wrote editions into stored jobs, and version 15 replaces them by properties. Logs of those versions must
+// still give the same states. internal/migration/DESIGN.md has the rules.
 
-// keepDefaults writes into every stored job the edition that applied at the former cluster version (rule D4).
-func (m *Machine) keepDefaults(formerVersion uint32) {
+// migrateJobs replaces the specifications of all jobs and sinks by their migrated forms. Each means the same as before, so nothing
+// restarts.
+func (m *Machine) migrateJobs() {
 	for _, j := range m.jobs {
-		m.writeDefaults(j, defaults.OfCluster(formerVersion))
+		for _, s := range j.Sinks {
+			s.Spec, s.Redirected = migration.Sink(s.Spec, j.Spec.Defaults), migration.Sink(s.Redirected, j.Spec.Defaults)
+		}
+		j.Spec = migration.Job(j.Spec)
+		m.touch(j)
 	}
 }
 
-// settleDefaults writes an edition into a job whose submission has left its editions open (rule D3). The edition may be empty.
+// MigratedProperties returns the properties that an operator of the named active job has without its program knowing them.
+func (view *View) MigratedProperties(jobName, operatorUID string) map[string]string {
+	for _, o := range view.byName[jobName].GetSpec().GetOperators() {
+		if o.Uid == operatorUID { // below cluster version 15, the stored operator is not migrated yet
+			return migration.Written(migration.Job(&holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{o}}).Operators[0])
+		}
+	}
+	return nil
+}
+
+// editionAt returns the edition of the sources and sinks that name none, at a cluster version. Only nodes of 0.3.0 stop at version 11,
+// so a job in such a cluster has run with their defaults, whoever stored the job.
+func editionAt(version uint32) string {
+	if feature.ConnectorTraits.EnabledAt(version) {
+		return migration.Release030
+	}
+	return migration.Release020
+}
+
+// jobEditionAt returns the edition of the jobs that were stored at a cluster version, or "" if the version does not show it.
+func jobEditionAt(version uint32) string {
+	if feature.NamedDefaults.EnabledAt(version) {
+		return ""
+	}
+	return migration.Release030
+}
+
+// keepDefaults writes into every stored job the edition that applied at the former cluster version.
+func (m *Machine) keepDefaults(formerVersion uint32) {
+	for _, j := range m.jobs {
+		m.writeDefaults(j, editionAt(formerVersion))
+	}
+}
+
+// settleDefaults writes an edition into a job whose submission has left its editions open. The edition may be empty.
 func (m *Machine) settleDefaults(index uint64, j jobState, edition string) {
-	if !m.Has(feature.NamedDefaults) || edition == "" || !defaults.Open(j.Spec) {
+	if !m.Has(feature.NamedDefaults) || m.Has(feature.MigratedJobs) || edition == "" || !migration.LacksEdition(j.Spec) {
 		return
 	}
 	for _, s := range j.Sinks {
-		if k := sinkSpec(j, s); edition != defaults.Unnamed && defaults.InSink(k, edition) != k {
+		if k := sinkSpec(j, s); edition != migration.Release030 && migration.InSink(k, edition) != k {
 			s.Token = index // the publisher opens its target again
 		}
 	}
 	m.writeDefaults(j, edition)
 }
 
-// keepJobEditions writes into every stored job the edition that the former cluster version implies, if any (rule D8).
+// keepJobEditions writes into every stored job the edition that the former cluster version implies, if any.
 func (m *Machine) keepJobEditions(formerVersion uint32) {
 	for _, j := range m.jobs {
-		m.writeJobEdition(j, defaults.JobOfCluster(formerVersion))
+		m.writeJobEdition(j, jobEditionAt(formerVersion))
 	}
 }
 
-// settleJobEdition gives an edition to a job that names none (rule D8). The edition may be empty.
+// settleJobEdition gives an edition to a job that names none. The edition may be empty.
 func (m *Machine) settleJobEdition(index uint64, j jobState, edition string) {
-	if !m.writeJobEdition(j, edition) {
+	if m.Has(feature.MigratedJobs) || !m.writeJobEdition(j, edition) {
 		return
 	}
 	for _, s := range j.Sinks {
-		if k := sinkSpec(j, s); defaults.SinkOfJob(k, edition) != k {
+		if k := sinkSpec(j, s); migration.SinkOfJob(k, edition) != k {
 			s.Token = index // the publisher opens its target again
 		}
 	}
@@ -62,43 +100,11 @@ func (m *Machine) writeJobEdition(j jobState, edition string) bool {
 	return true
 }
 
-// jobEdition returns the edition that a job names or that the cluster version implies, or "".
-func (view *View) jobEdition(j jobState) string {
-	return cmp.Or(j.Spec.Defaults, defaults.JobOfCluster(view.ClusterVersion()))
-}
-
 // writeDefaults replaces the specifications of a job and of its sinks, because readers of the view may still hold them.
 func (m *Machine) writeDefaults(j jobState, edition string) {
-	j.Spec = defaults.InJob(j.Spec, edition)
+	j.Spec = migration.InJob(j.Spec, edition)
 	for _, s := range j.Sinks {
-		s.Spec, s.Redirected = defaults.InSink(s.Spec, edition), defaults.InSink(s.Redirected, edition)
+		s.Spec, s.Redirected = migration.InSink(s.Spec, edition), migration.InSink(s.Redirected, edition)
 	}
 	m.touch(j)
-}
-
-// impliedDefaults returns the edition that the cluster version implies, or "" if jobs name their editions (rule D4).
-func (view *View) impliedDefaults() string {
-	if view.Has(feature.NamedDefaults) {
-		return ""
-	}
-	return defaults.OfCluster(view.ClusterVersion())
-}
-
-// DefaultsOf returns the edition of a source in the active job of a name. It returns "" if that edition is still open.
-func (view *View) DefaultsOf(jobName, operatorUID string) string {
-	for _, o := range view.byName[jobName].GetSpec().GetOperators() {
-		if o.Uid == operatorUID && defaults.Of(o) != "" {
-			return defaults.Of(o)
-		}
-	}
-	return view.impliedDefaults()
-}
-
-// withImpliedDefaults returns the specification with which a node publishes a sink.
-func (view *View) withImpliedDefaults(j jobState, k *holdfastv1.SinkSpec) *holdfastv1.SinkSpec {
-	k = defaults.SinkOfJob(k, view.jobEdition(j))
-	if implied := view.impliedDefaults(); implied == defaults.Release020 {
-		return defaults.InSink(k, implied)
-	}
-	return k
 }

@@ -1,10 +1,11 @@
 package coordinator
 
 import (
+	"slices"
 	"testing"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 )
 
@@ -22,24 +23,19 @@ func submitRows(id string, version uint32) *internalv1.Command {
 func (l *Log) editions(want string) {
 	l.T.Helper()
 	j := l.Named("job")
-	sink, err := defaults.Expand(defaults.Sink, "postgres", l.M.publicationOf(j, j.Sinks[0]).Spec.Properties)
-	if err != nil {
-		l.T.Fatal(err)
-	}
-	if source := l.M.DefaultsOf("job", "source"); source != want || (sink["parse-json-text"] == "never") != (want == defaults.Release020) {
+	sink := migration.SinkProperties("postgres", l.M.publicationOf(j, j.Sinks[0]).Spec.Properties)
+	if source := migration.EditionOf(j.Spec.Operators[0]); source != want || (sink["parse-json-text"] == "never") != (want == migration.Release020) {
 		l.T.Errorf("the source has the edition %q, and the sink the properties %v; want both of %q", source, sink, want)
 	}
 }
 
-// Rules D4 and D5.
 func TestDefaults_StayWhenTheClusterVersionRises(t *testing.T) {
-	for want, path := range map[string][]uint32{defaults.Release020: {10}, defaults.Release030: {10, 11}} {
+	for want, path := range map[string][]uint32{migration.Release020: {10}, migration.Release030: {10, 11}} {
 		l := NewLog(t)
 		l.Must(SetVersion(path[0]))
 		l.Must(submitRows("stored", path[0]))
 		l.Must(SetVersion(path[len(path)-1]))
-		l.editions(want)
-		if !defaults.Open(l.Named("job").Spec) {
+		if !migration.LacksEdition(l.Named("job").Spec) {
 			t.Errorf("the job names an edition, which old nodes would not store: %v", l.Named("job").Spec)
 		}
 		l.Must(SetVersion(feature.NamedDefaults.Version()))
@@ -50,15 +46,13 @@ func TestDefaults_StayWhenTheClusterVersionRises(t *testing.T) {
 	}
 }
 
-// Rule D4.
 func TestDefaults_OfASubmissionThatTheVersionOvertakes(t *testing.T) {
 	l := NewLog(t)
 	l.Must(SetVersion(feature.NamedDefaults.Version()))
 	l.Must(submitRows("late", 10))
-	l.editions(defaults.Release020)
+	l.editions(migration.Release020)
 }
 
-// Rule D3.
 func TestDefaults_FirstAssignmentSettlesThem(t *testing.T) {
 	l := NewLog(t)
 	l.Must(SetVersion(feature.NamedDefaults.Version()))
@@ -70,35 +64,15 @@ func TestDefaults_FirstAssignmentSettlesThem(t *testing.T) {
 		c.GetAssign().Defaults = edition
 		return l.Must(c).FencingToken
 	}
-	token := assign(0, defaults.Release020)
-	l.editions(defaults.Release020)
+	token := assign(0, migration.Release020)
+	l.editions(migration.Release020)
 	if got := l.Named("job").Sinks[0].Token; got != token {
 		t.Errorf("the sink has the token %d, want %d, so that its publisher starts again", got, token)
 	}
-	assign(token, defaults.Release030)
-	l.editions(defaults.Release020)
+	assign(token, migration.Release030)
+	l.editions(migration.Release020)
 }
 
-// Rule D6.
-func TestDefaults_AreInSnapshotsWhileTheVersionIsHeld(t *testing.T) {
-	l := NewLog(t)
-	l.Must(SetVersion(10))
-	l.Must(submitRows("job", 10))
-	l.Must(Splits("job", 100))
-	token := l.Must(Assign("job", Target(1, 0, "a"))).FencingToken
-	n := l.Must(Begin("job")).CheckpointId
-	l.Must(Ready(1, token, 1, n, 100))
-	l.Must(AckOutput(1, token, n, InlineOutput("sink", 1, "row")))
-	snap, ok := l.M.SnapshotOf("job", n)
-	if !ok || defaults.Of(snap.Spec.Operators[0]) != defaults.Release020 {
-		t.Fatalf("the snapshot %v does not name the edition 0.2.0", snap)
-	}
-	if named := snap.Sinks[0].Spec.Properties[defaults.Property]; named != "" {
-		t.Errorf("the unfinished sink names the edition %s, which nodes of 0.2.0 would refuse after a downgrade", named)
-	}
-}
-
-// Rules D8 and D9.
 func TestDefaults_OfAStoredJobDecideItsPartitions(t *testing.T) {
 	for stored, want := range map[uint32]string{11: "written", 12: ""} {
 		l := NewLog(t)
@@ -114,12 +88,54 @@ func TestDefaults_OfAStoredJobDecideItsPartitions(t *testing.T) {
 				t.Errorf("%s, a job of version %d has the partition values %q, want %q", when, stored, got, want)
 			}
 		}
-		expect("before the upgrade", want)
 		l.Must(SetVersion(feature.ProgramDefaults.Version()))
 		expect("after the upgrade", want)
 		settle := Assign("stored")
-		settle.GetAssign().JobDefaults = defaults.Release030
+		settle.GetAssign().JobDefaults = migration.Release030
 		l.Must(settle)
 		expect("with a client of 0.3.0", "written")
+	}
+}
+
+func TestMigration_KeepsWhatAJobDoes(t *testing.T) {
+	migrated := feature.MigratedJobs.Version()
+	for name, c := range map[string]struct{ before, after []*internalv1.Command }{
+		"all nodes stop":      {[]*internalv1.Command{SetVersion(10), submitRows("job", 10)}, nil},
+		"a rolling upgrade":   {[]*internalv1.Command{SetVersion(10), submitRows("job", 10), SetVersion(migrated - 1)}, nil},
+		"the raise overtakes": {nil, []*internalv1.Command{submitRows("job", 10)}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			l := NewLog(t)
+			for _, command := range slices.Concat(c.before, []*internalv1.Command{SetVersion(migrated)}, c.after) {
+				l.Must(command)
+			}
+			j := l.Named("job")
+			if j.Spec.Defaults != "" || migration.EditionOf(j.Spec.Operators[0]) != "" {
+				t.Errorf("the job still names an edition: %v", j.Spec)
+			}
+			source, sink := l.M.MigratedProperties("job", "source"), l.M.publicationOf(j, j.Sinks[0]).Spec.Properties
+			if source["source.partition-columns"] != "false" || sink["parse-json-text"] != "never" {
+				t.Errorf("the source has %v and the sink %v, want the defaults of 0.2.0", source, sink)
+			}
+			for _, version := range []uint32{migrated - 1, migrated} {
+				if r := l.Must(submitRows("restarted", version)); !r.Joined {
+					t.Errorf("the program did not join its job with a submission of version %d: %v", version, r)
+				}
+			}
+		})
+	}
+}
+
+func TestMigration_NoEditionIsWrittenAfterIt(t *testing.T) {
+	l := NewLog(t)
+	l.Must(SetVersion(feature.MigratedJobs.Version()))
+	l.Must(submitRows("job", feature.MigratedJobs.Version()))
+	l.Must(Splits("job", 100))
+	assign, settle := Assign("job", Target(1, 0, "a")), Assign("job")
+	assign.GetAssign().Defaults, settle.GetAssign().JobDefaults = migration.Release020, migration.Release030
+	l.Must(assign)
+	l.Must(settle)
+	if spec := l.Named("job").Spec; spec.Defaults != "" || migration.EditionOf(spec.Operators[0]) != "" {
+		t.Errorf("the job names an edition: %v", spec)
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -131,15 +131,15 @@ func (m *Machine) sameProgram(a, b *holdfastv1.JobSpec) bool {
 	return SameShape(a, b)
 }
 
-// SameShape reports whether two specifications are equal except for their parallelism, traits, and the editions that the cluster
-// has written.
+// SameShape reports whether two specifications are equal except for their parallelism, traits, and the editions or migrated
+// properties that the cluster has written.
 func SameShape(a, b *holdfastv1.JobSpec) bool {
-	if len(a.Operators) != len(b.Operators) || defaults.Differ(a, b) {
+	if len(a.Operators) != len(b.Operators) || migration.EditionsDiffer(a, b) {
 		return false
 	}
 	a, b = shape(a), shape(b)
-	defaults.Drop(a)
-	defaults.Drop(b)
+	migration.Drop(a)
+	migration.Drop(b)
 	return proto.Equal(a, b)
 }
 

@@ -6,8 +6,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -41,7 +41,7 @@ func (m *Machine) applyRedirectSink(index uint64, c *internalv1.RedirectSink) *i
 	}
 	spec := c.Spec
 	if m.Has(feature.NamedDefaults) {
-		spec = defaults.InSink(spec, old.Properties[defaults.Property])
+		spec = migration.InSink(spec, old.Properties[migration.Property])
 	}
 	redirect(s, old, spec)
 	m.abandonCommit(j, s, c.TimeMs)

@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/coordinator/feature"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // One record can end every attempt that reads it: the record may make user code fail, kill the process, or take longer than the
@@ -64,7 +64,7 @@ func (m *Machine) countEnd(ref SubtaskRef, e end) *holdfastv1.Error {
 	}
 	st.Suspected = slices.DeleteFunc(st.Suspected, func(x *internalv1.SuspectedRecord) bool { return x == s })
 	// A program reports only the failures that it may not skip, such as under an operator's own policy to retry.
-	mustNotSkip := e.why != nil && m.Has(feature.OwnPolicies) && !traits.Keeps030(ref.Job.Spec)
+	mustNotSkip := e.why != nil && m.Has(feature.OwnPolicies) && ref.Job.Spec.Defaults != migration.Release030
 	if mustNotSkip || ref.Job.Spec.RecordErrorAction == holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_UNSPECIFIED {
 		return recordEndsAttempts(ref, s, e.why)
 	}

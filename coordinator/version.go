@@ -16,7 +16,7 @@ const FirstVersion uint32 = 1
 // MaxVersion.
 const (
 	MinVersion uint32 = 1
-	MaxVersion uint32 = 14
+	MaxVersion uint32 = 15
 )
 
 // ServedVersion is the lowest cluster version at which this build does any work. At a lower version it only replays the log, changes
@@ -178,5 +178,8 @@ func (m *Machine) applySetClusterVersion(c *internalv1.SetClusterVersion) (*inte
 		m.keepDefaults(former)
 	}
 	m.keepJobEditions(former)
+	if !feature.MigratedJobs.EnabledAt(former) && m.Has(feature.MigratedJobs) {
+		m.migrateJobs()
+	}
 	return &internalv1.CommandResult{}, nil
 }

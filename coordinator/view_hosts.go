@@ -5,7 +5,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -267,12 +266,7 @@ func (view *View) SnapshotOf(jobID string, id uint64) (*Snapshot, bool) {
 	if c == nil || !c.Retained {
 		return nil, false
 	}
-	snap := view.snapshotOf(j, c)
-	snap.Spec.Defaults = view.jobEdition(j)
-	if implied := view.impliedDefaults(); implied == defaults.Release020 { // rule D6 of coordinator/defaults
-		snap.Spec = defaults.InJob(snap.Spec, implied)
-	}
-	return snap, true
+	return view.snapshotOf(j, c), true
 }
 
 func (view *View) snapshotOf(j jobState, c *holdfastv1.Checkpoint) *Snapshot {

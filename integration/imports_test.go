@@ -67,6 +67,9 @@ const codecDir = "internal/grpccodec"
 // sqlDir holds the planner and the operators of SQL, whose plans are protos.
 const sqlDir = "internal/sql"
 
+// migrationDir converts stored protos. The replicated machine uses it.
+const migrationDir = "internal/migration"
+
 // engineOrder lists the packages of the engine. Each may import only those before it.
 var engineOrder = []string{
 	"clock", "probe", "readprogress", "sinkwatch", "replay", "cursorsource", "givensource", "jsoncodec", "rowcodec",
@@ -157,7 +160,7 @@ func (f sourceFile) isServer() bool {
 // replicated says whether the file's code decides what every node must decide alike.
 func (f sourceFile) replicated() bool {
 	return under(f.name, "coordinator") || under(f.name, "raftstore/keyed") || under(f.name, "keyedstate") ||
-		strings.HasPrefix(path.Base(f.name), "fsm")
+		under(f.name, migrationDir) || strings.HasPrefix(path.Base(f.name), "fsm")
 }
 
 func TestImports_PointOneWay(t *testing.T) {
@@ -303,6 +306,7 @@ func violations(f sourceFile) []string {
 				under(f.name, engineDir) && (other == "proto" || slices.Contains(connectorInterfaces, rest)) ||
 				under(f.name, traitsDir) && rest == unitsDir ||
 				under(f.name, sqlDir) && other == "proto" ||
+				under(f.name, migrationDir) && other == "proto" ||
 				under(f.name, codecDir) && other == "proto" ||
 				(under(f.name, runnerDir) || under(f.name, kafkaDir)) && (rest == kafkaConnector || rest == kafkaConnector+"/decoding") ||
 				top == "stateserver" && slices.Contains(connectorInterfaces, rest)

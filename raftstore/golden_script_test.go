@@ -64,6 +64,7 @@ func (g *goldenLog) script() {
 	}
 	g.must(&internalv1.Command{Command: &internalv1.Command_ForgetNode{ForgetNode: &internalv1.ForgetNode{NodeId: strings.Repeat("3", 32)}}})
 	g.must(goldenVersion1(goldenSpec("version 1", 10_000)))
+	g.withEditions()
 	g.must(&internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: coordinator.MaxVersion}}})
 	g.checkpointed()
 	g.withoutCheckpoints()
@@ -84,6 +85,30 @@ func (g *goldenLog) script() {
 	g.connecting()
 	g.draining()
 	g.must(&internalv1.Command{Command: &internalv1.Command_MarkHash{MarkHash: &internalv1.MarkHash{}}})
+}
+
+// withEditions is a job of cluster version 14 that names old editions, which the next raise migrates.
+func (g *goldenLog) withEditions() {
+	g.must(&internalv1.Command{Command: &internalv1.Command_SetClusterVersion{SetClusterVersion: &internalv1.SetClusterVersion{Version: 14}}})
+	c := goldenSubmit(goldenSpec("editions", 10_000), nil)
+	s := c.GetSubmitJob()
+	s.SpecVersion, s.Spec.Defaults = 14, "0.3.0"
+	s.Spec.Operators[0].Source = &holdfastv1.SourceSpec{
+		Connector: "filesystem", Topics: []string{"file:///in"}, Properties: map[string]string{"format": "csv", "defaults": "0.2.0", "csv.trim-spaces": "false"},
+	}
+	for i, k := range []*holdfastv1.SinkSpec{
+		{Connector: "kafka", DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE},
+		{
+			Connector: "filesystem", DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE,
+			Properties: map[string]string{"format": "json", "partition-by": "price", "defaults": "0.3.0"},
+		},
+	} {
+		o := proto.CloneOf(s.Spec.Operators[0])
+		k.Topics, o.Uid, o.Source, o.Sink = []string{"out"}, fmt.Sprint("sink-", i), nil, k
+		o.Inputs = []*holdfastv1.OperatorInput{{OperatorUid: "counter", Partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD}}
+		s.Spec.Operators = append(s.Spec.Operators, o)
+	}
+	g.must(c)
 }
 
 // checkpointed is a job with two completed checkpoints, an aborted and a pending
@@ -211,7 +236,7 @@ func (g *goldenLog) discover(name string, offsets bool) goldenSubtask {
 func (g *goldenLog) assign(job string, st goldenSubtask) goldenSubtask {
 	v, _ := g.f.machine.Subtask(st.id)
 	g.must(&internalv1.Command{Command: &internalv1.Command_Assign{Assign: &internalv1.Assign{
-		JobId: job, TimeMs: goldenTime, Defaults: "0.3.0", Targets: []*internalv1.AssignTarget{{
+		JobId: job, TimeMs: goldenTime, Targets: []*internalv1.AssignTarget{{
 			SubtaskId: st.id, ExpectedToken: v.Token, NodeId: strings.Repeat("1", 32), Incarnation: "first of n1", SessionId: "session " + job, InstanceId: "instance", ProcessId: "process",
 		}},
 	}}})

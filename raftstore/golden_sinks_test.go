@@ -126,7 +126,7 @@ func (g *goldenLog) connecting() {
 		},
 	})
 	g.must(goldenSubmit(spec, nil))
-	g.discover("connecting", true) // the assignment settles the job's defaults
+	g.discover("connecting", true)
 }
 
 // packing is a job with a gathered sink, whose first three units are packed and partly published.

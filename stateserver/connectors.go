@@ -35,9 +35,11 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 	spec.Owner.ClusterID, spec.Owner.JobName = s.node.ClusterID(), job
 	spec.Joins = func(jobID string) connector.Joins { return s.joinsOf(jobID, spec.Owner) }
 	spec.QuietRange = upstream.QuietRangeOf(s.node, spec.Owner)
-	return table.OpenSource(ctx, spec, func() (edition string) {
-		s.node.Read(func(view *coordinator.View, _ *keyed.Store) { edition = view.DefaultsOf(job, spec.Owner.OperatorUID) })
-		return edition
+	return table.OpenSource(ctx, spec, func() (migrated map[string]string) {
+		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+			migrated = view.MigratedProperties(job, spec.Owner.OperatorUID)
+		})
+		return migrated
 	})
 }
 

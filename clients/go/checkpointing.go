@@ -114,10 +114,6 @@ func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration,
 // guarantees.
 func (e *StreamExecutionEnvironment) EnableExactlyOnce() { e.job.ExactlyOnce = true }
 
-// SetDefaults gives the job the behaviour of a release, "0.3.0" or "0.4.0"; it sets pipeline.defaults. Without it, a job keeps the
-// behaviour that it began with, and a new job gets that of 0.4.0. docs/guides/upgrades.md lists the differences.
-func (e *StreamExecutionEnvironment) SetDefaults(release string) { e.job.Edition = release }
-
 // SetCheckpointTimeout sets how long a checkpoint may take before it is aborted. The default is 10 minutes.
 func (e *StreamExecutionEnvironment) SetCheckpointTimeout(d time.Duration) {
 	if d < time.Millisecond {

@@ -55,15 +55,10 @@ func TestPrograms(t *testing.T) {
 	})
 }
 
-// python runs the program with the client of each release, and with this one.
+// python runs the program with the client of the last release, and with this one.
 func python(t *testing.T, env []string, directory string) {
 	t.Helper()
-	// The oldest comes first: it cannot ask for a fresh start, and would continue the jobs of another client.
-	releases := []string{
-		"python/7dd8138.whl", "python/2099ae3b.whl", "python/100a2751.whl", "python/e0ccdda4.whl", "python/6708fdef.whl", "python/524eeef6.whl",
-		"python/836860c0.whl",
-	}
-	for _, client := range append(releases, filepath.Join(check.Root(), "clients", "python")) {
+	for _, client := range []string{"python/836860c0.whl", filepath.Join(check.Root(), "clients", "python")} {
 		t.Run(filepath.Base(client), func(t *testing.T) {
 			brokers := kafka(t, "words", "results-1", "results-2", "results-3")
 			path, err := filepath.Abs(client)

@@ -31,7 +31,11 @@ func TestConnectors(t *testing.T) {
 			c := open(t, store, withConnectors...)
 			db.Query(t, strings.Join(check.List(t, root+"/database.sql"), "\n"))
 			forward(t, database, db.Address)
-			c.connectors(t, thisCheckout(t)).finish(t)
+			var env []string
+			if releaseOf(store) == "100a2751" { // the job has the defaults of 0.2.0
+				env = append(env, c.connectors(t, thisCheckout(t)).demandedProperties(t))
+			}
+			c.connectors(t, thisCheckout(t), env...).finish(t)
 
 			// Files are read in any order, so only the set of each customer's numbers is known.
 			const orders = orderFiles * ordersInAFile

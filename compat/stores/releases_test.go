@@ -40,15 +40,9 @@ func releaseOf(store string) string {
 // releasedCheckout returns the built checkout of the last release.
 func releasedCheckout(t *testing.T) string {
 	t.Helper()
-	return builtCheckout(t, "HOLDFAST_TEST_RELEASE", "build-last-release")
-}
-
-// builtCheckout returns the checkout that a variable names, and that a target of the Makefile builds.
-func builtCheckout(t *testing.T, variable, target string) string {
-	t.Helper()
-	checkout := os.Getenv(variable)
+	checkout := os.Getenv("HOLDFAST_TEST_RELEASE")
 	if _, err := os.Stat(checkout + "/bin/holdfastd"); err != nil || !filepath.IsAbs(checkout) {
-		t.Fatalf("%s must be the absolute path of a built release, got %q; `make %s` builds one below build/", variable, checkout, target)
+		t.Fatalf("HOLDFAST_TEST_RELEASE must be the absolute path of a built release, got %q; `make build-last-release` builds one below build/", checkout)
 	}
 	return checkout
 }

@@ -79,27 +79,13 @@ func TestServed_RollingUpgrade(t *testing.T) {
 	c.run(t, "cluster", "verify")
 }
 
+// TestViews_RollingUpgrade replaces the nodes of the last release under SQL jobs over PostgreSQL and Kafka.
 func TestViews_RollingUpgrade(t *testing.T) {
-	upgradeViews(t, releasedCheckout(t))
-}
-
-// Only the nodes of 0.4.0 make jobs without an edition (rule D8 of coordinator/defaults), and plans whose joins and windows this build
-// would lay out differently (rule Q115 of internal/sql).
-func TestViews_UpgradeFrom040(t *testing.T) {
-	upgradeViews(t, builtCheckout(t, "HOLDFAST_TEST_RELEASE_040", "build/release-6708fdef/bin/compat-program"))
-}
-
-// upgradeViews replaces the nodes of a release under SQL jobs over PostgreSQL and Kafka, and under a job of the client of 0.3.0, which
-// keeps its behaviour when it gets today's client afterwards.
-func upgradeViews(t *testing.T, release string) {
-	home := t.TempDir()
+	release, home := releasedCheckout(t), t.TempDir()
 	require.NoError(t, os.Mkdir(home+"/files", 0o700))
 	c := start(t, release+"/bin", home, "HOLDFAST_ADDRESS=", "HOLDFAST_SECRET_PG="+postgrestest.Password)
-	j := c.editionsJob(t)
-	old := j.run(t, withClient(clientOf030, "editions.py"), "editions", "old")
 	v := c.startViews(t)
 	v.await(t)
-	j.expect(t, old, "before", linesOf030["python"])
 
 	c.holdfast, c.env = check.Program(t, "holdfast"), append(c.env, "HOLDFASTD="+check.Program(t, "holdfastd"))
 	for node := range 3 {
@@ -108,16 +94,12 @@ func upgradeViews(t *testing.T, release string) {
 		v.change(t)
 		v.await(t)
 	}
-	c.awaitVersionAbove(t, 12)
+	c.awaitVersionAbove(t, 14)
 	v.submit(t, "")
 	v.submit(t, `, "out-of-orderness" '6 s'`) // this build plans the script again, and its plan must fit the state
 	v.change(t)
 	v.await(t)
 	c.run(t, "cluster", "verify")
-
-	c.awaitCheckpoint(t, "editions")
-	c.run(t, "cancel", "editions")
-	j.expect(t, j.run(t, withClient(clientOfToday, "editions.py"), "editions", "new"), "after", linesOf030["python"])
 }
 
 // replace stops a node with SIGTERM, and starts the holdfastd of the cluster's environment on its data.

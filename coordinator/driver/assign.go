@@ -39,7 +39,7 @@ func (d *Driver) assign(now time.Time, view *coordinator.View, j *internalv1.Job
 		return nil
 	}
 	return &internalv1.Command{Command: &internalv1.Command_Assign{Assign: &internalv1.Assign{
-		JobId: j.JobId, Targets: targets, TimeMs: now.UnixMilli(), Defaults: d.defaultsFor(now, view, j, targets),
+		JobId: j.JobId, Targets: targets, TimeMs: now.UnixMilli(),
 	}}}
 }
 

@@ -4,7 +4,6 @@
 package driver
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -220,7 +219,7 @@ func (d *Driver) Step(now time.Time, view *coordinator.View) []*internalv1.Comma
 		if len(moved) > 0 || coordinator.HasStopped(j) {
 			continue
 		}
-		if c := cmp.Or(d.settleEdition(now, view, j), d.autoscale(now, view, j, t)); c != nil {
+		if c := d.autoscale(now, view, j, t); c != nil {
 			out = append(out, c)
 			continue
 		}

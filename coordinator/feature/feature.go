@@ -113,4 +113,6 @@ const (
 	TypedCauses Feature = 14 // a SQL job's hold has the parts of its cause
 
 	EndedRollbacks Feature = 14 // a SQL job whose views have changed does not keep the state that it has taken over
+
+	MigratedJobs Feature = 15 // jobs have no editions: the properties that those stood for are written out
 )

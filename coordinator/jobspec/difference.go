@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
@@ -27,9 +28,8 @@ func Difference(running, submitted *holdfastv1.JobSpec) string {
 	a, b := proto.CloneOf(running), proto.CloneOf(submitted)
 	traits.Drop(a)
 	traits.Drop(b)
-	if a.Defaults == "" || b.Defaults == "" {
-		a.Defaults = b.Defaults // the cluster has yet to write one of them
-	}
+	migration.Drop(a)
+	migration.Drop(b)
 	operatorsA, operatorsB := a.Operators, b.Operators
 	a.Operators, b.Operators = nil, nil
 	d.messages("", a.ProtoReflect(), b.ProtoReflect())

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
@@ -29,8 +29,8 @@ func KeepKeyTypes(s, running *holdfastv1.JobSpec, seen []*holdfastv1.KeyType) {
 	dropKeyTypes(b)
 	traits.Drop(a)
 	traits.Drop(b)
-	defaults.Drop(a)
-	defaults.Drop(b)
+	migration.Drop(a)
+	migration.Drop(b)
 	if !proto.Equal(a, b) {
 		return
 	}

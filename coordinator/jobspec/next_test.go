@@ -14,7 +14,7 @@ func TestNext_StateKindWaitsForTheVersion(t *testing.T) {
 	s := counterSpec("count")
 	s.Operators[1].States[0].Kind = holdfastv1.StateKind_STATE_KIND_COUNTER
 	_, e := Normalize(s, coordinator.MaxVersion-1)
-	if want := "STATE_KIND_COUNTER needs cluster version 15, but the cluster is at version 14 until all of its nodes are upgraded"; e.GetMessage() != want {
+	if want := "STATE_KIND_COUNTER needs cluster version 16, but the cluster is at version 15 until all of its nodes are upgraded"; e.GetMessage() != want {
 		t.Errorf("got  %v\nwant %s", e, want)
 	}
 	if _, e := Normalize(s, coordinator.MaxVersion); e != nil {

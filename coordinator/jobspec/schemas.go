@@ -11,7 +11,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/shell"
 	"github.com/holdfast-io/holdfast/internal/stateschema"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // schemasOf returns the schemas of an operator's keyed states and operator states, so that the caller can change them.
@@ -61,15 +60,13 @@ type Accepted struct {
 	Drops []string
 	// AllLosses accepts the loss of any field.
 	AllLosses bool
-	// `removals` accepts the loss of a field unless a new field may have taken its place.
-	removals bool
 }
 
 func (a Accepted) covers(uid, state string, c stateschema.Change) bool {
 	if slices.Contains(a.Drops, dropOf(uid, state, c)) {
 		return true
 	}
-	return c.Kind == stateschema.Dropped && (a.AllLosses || a.removals && len(c.Added) == 0 || a.dropsState(uid, state))
+	return c.Kind == stateschema.Dropped && (a.AllLosses || a.dropsState(uid, state))
 }
 
 // dropOf returns the argument of --allow-drop that accepts a change. A dot stands for the value as a whole.
@@ -88,7 +85,6 @@ func CheckKeptStates(before []*holdfastv1.Operator, spec *holdfastv1.JobSpec, ac
 	if e := checkPositionalUIDs(before, spec.Operators); e != nil {
 		return e
 	}
-	accepted.removals = traits.Keeps030(spec)
 	var loss *holdfastv1.Error
 	for _, was := range before {
 		now := operatorOf(spec.Operators, was.GetUid())

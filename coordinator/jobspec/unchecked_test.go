@@ -25,20 +25,3 @@ func TestUncheckedStates_AreNamed(t *testing.T) {
 		}
 	}
 }
-
-func TestKeptStates_AJobOf030MayRemoveAFieldButNotRenameIt(t *testing.T) {
-	for _, c := range []struct {
-		edition string
-		now     *holdfastv1.JobSpec
-		refused bool
-	}{
-		{"0.3.0", jobWithFields("count"), false},
-		{"0.3.0", jobWithFields("count", "cents"), true},
-		{"0.4.0", jobWithFields("count"), true},
-	} {
-		c.now.Defaults = c.edition
-		if e := CheckKeptStates(jobWithFields("count", "total").Operators, c.now, Accepted{}); (e != nil) != c.refused {
-			t.Errorf("%v gives the error %v, want one: %t", c.now, e, c.refused)
-		}
-	}
-}

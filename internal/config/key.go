@@ -48,6 +48,9 @@ type Key struct {
 	// Open describes the names that are allowed in addition to Values. It is empty if only Values are allowed.
 	Open string
 
+	// Instead is the advice for a value that is not among Values, or empty.
+	Instead string
+
 	why    string
 	syntax string
 	zero   bool
@@ -145,7 +148,7 @@ func keyOf(f reflect.StructField, index []int) *Key {
 	k := &Key{
 		Name: tag("key"), Old: list(tag("old")), Scope: ScopeJob, Type: typeName(f.Type), Default: tag("default"),
 		Derived: tag("derived"), Min: tag("min"), Max: tag("max"), Since: tag("since"), About: tag("about"),
-		Secret: tag("secret") == "true", Group: tag("group"), Own: tag("own") == "true", why: tag("why"), Open: tag("open"), syntax: tag("syntax"), zero: tag("zero") == "true", zeroWord: tag("zeroword"), nearest: tag("nearest") == "true", index: index,
+		Secret: tag("secret") == "true", Group: tag("group"), Own: tag("own") == "true", why: tag("why"), Open: tag("open"), Instead: tag("instead"), syntax: tag("syntax"), zero: tag("zero") == "true", zeroWord: tag("zeroword"), nearest: tag("nearest") == "true", index: index,
 	}
 	// Config's first field is Node.
 	if index[0] == 0 {

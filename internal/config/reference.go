@@ -78,15 +78,16 @@ func advices() []advice {
 
 // clientKey describes a key for clients in other languages. It holds the tags of the key's struct field.
 type clientKey struct {
-	Scope  Scope      `json:"scope"`
-	Type   string     `json:"type"`
-	Old    []string   `json:"old,omitempty"`
-	Values [][]string `json:"values,omitempty"` // each word with its aliases
-	Open   string     `json:"open,omitempty"`
-	Syntax string     `json:"syntax,omitempty"`
-	Min    string     `json:"min,omitempty"`
-	Max    string     `json:"max,omitempty"`
-	Zero   bool       `json:"zero,omitempty"`
+	Scope   Scope      `json:"scope"`
+	Type    string     `json:"type"`
+	Old     []string   `json:"old,omitempty"`
+	Values  [][]string `json:"values,omitempty"` // each word with its aliases
+	Open    string     `json:"open,omitempty"`
+	Instead string     `json:"instead,omitempty"`
+	Syntax  string     `json:"syntax,omitempty"`
+	Min     string     `json:"min,omitempty"`
+	Max     string     `json:"max,omitempty"`
+	Zero    bool       `json:"zero,omitempty"`
 	// ZeroWord is how 0 is written.
 	ZeroWord string `json:"zero_word,omitempty"`
 	Nearest  bool   `json:"nearest,omitempty"`
@@ -108,7 +109,7 @@ func ClientKeys() []byte {
 	}
 	for _, k := range Keys() {
 		c := clientKey{
-			Scope: k.Scope, Type: k.Type, Old: k.Old, Open: k.Open, Syntax: k.syntax, Min: k.Min, Max: k.Max,
+			Scope: k.Scope, Type: k.Type, Old: k.Old, Open: k.Open, Instead: k.Instead, Syntax: k.syntax, Min: k.Min, Max: k.Max,
 			Zero: k.zero, ZeroWord: k.zeroWord, Nearest: k.nearest, Secret: k.Secret,
 		}
 		for _, w := range k.Values {

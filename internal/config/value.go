@@ -110,6 +110,9 @@ func (k *Key) word(text string) (string, error) {
 		}
 		names = append(names, w.Name)
 	}
+	if k.Instead != "" {
+		return "", fmt.Errorf("%q is not supported: %s", text, k.Instead)
+	}
 	if k.Open == "" {
 		return "", fmt.Errorf("%q is unknown; use %s", text, either(names))
 	}

@@ -20,7 +20,7 @@ const deadLetterSuffix = "-dead-letters"
 func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
 	settings := Settings{
 		Withdraws:  true, // results of a job without withdrawals change too
-		TimeWaits:  !traits.Keeps030(spec),
+		TimeWaits:  true,
 		StrictTime: spec.GetStrictTime(),
 		MaxIdleLag: time.Duration(spec.GetMaxIdleLagMs()) * time.Millisecond,
 	}
@@ -28,9 +28,6 @@ func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
 	all := make([]*Operator, 0, len(spec.GetOperators()))
 	for _, given := range spec.GetOperators() {
 		o := &Operator{Role: roleOf(given), Definition: given.Definition, Hold: given.Hold, Follows: byUID[given.Watermarks.GetFollowsSink()]}
-		if !settings.TimeWaits && HoldsForOperator(given.Uid, given.Hold) {
-			o.Role = Stateless // its consumer sees each version
-		}
 		for _, in := range given.Inputs {
 			if from := byUID[in.OperatorUid]; from != nil {
 				o.Inputs = append(o.Inputs, Input{From: from, Table: in.Table})

@@ -151,7 +151,6 @@ var scenarioGroups = []group{
 		name: "upgrade", packages: list("compat/stores"), tests: "RollingUpgrade", lock: "last release",
 		needs: slices.Concat(list("programs", "last release", "postgres"), clients),
 	},
-	{name: "compat", packages: list("compat/stores"), tests: "UpgradeFrom040", needs: list("programs", "release 0.4.0", "postgres", "python")},
 	{
 		name: "compat", packages: list("compat/stores"), lock: "compat", limit: 30 * time.Minute,
 		needs: slices.Concat(list("programs", "postgres"), clients),

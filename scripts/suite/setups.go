@@ -42,10 +42,6 @@ var setUps = map[string]setUp{
 	"next source":   {command: `rm -rf build/next-source && scripts/overlay.sh "$PWD/build/next-source" next-release`},
 	"next release":  {command: "make build-next", needs: []string{"compile"}},
 	"first release": {command: "make build-released", needs: []string{"compile"}},
-	"release 0.4.0": {
-		command: "make build/release-6708fdef/bin/compat-program", needs: []string{"compile"},
-		env: []string{"HOLDFAST_TEST_RELEASE_040=$PWD/build/release-6708fdef"},
-	},
 	"last release": {
 		command: "make build-last-release", needs: []string{"compile"},
 		env: []string{"HOLDFAST_TEST_RELEASE=$PWD/build/last-release"},

@@ -22,8 +22,8 @@ import (
 
 // `continued` returns the restore point for a job that continues another job of this cluster. `continued` finds the other job by
 // name, and checks that the other job's states fit spec. All other details of the restore point are already in the log. The result
-// `was` lists the other job's operators.
-func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
+// `was` is the other job's specification.
+func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest) (r *internalv1.Restore, was *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	from := request.Restore
 	if e := s.catchUp(ctx); e != nil {
 		return nil, nil, e
@@ -39,7 +39,6 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, requ
 		return nil, nil, e
 	}
 	s.inheritKeyGroups(spec, request.Spec, snapshots.OfJob(has[0], nil))
-	spec.Defaults = cmp.Or(spec.Defaults, has[0].Spec.Defaults)
 	for i, snap := range has {
 		// State that the other job had already dropped from its own restore point need not be restored.
 		allow := from.AllowNonRestoredState || i > 0
@@ -51,7 +50,7 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, requ
 	}
 	return &internalv1.Restore{From: &holdfastv1.RestoreFrom{
 		Job: id, CheckpointId: from.CheckpointId, AllowNonRestoredState: from.AllowNonRestoredState, OutputMode: from.OutputMode,
-	}}, has[0].Spec.Operators, nil
+	}}, has[0].Spec, nil
 }
 
 // toContinue returns what a new version must keep of a job's specification. Wherever the specification declares no key type, the

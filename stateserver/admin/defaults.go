@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -79,6 +78,21 @@ func predecessor(view *coordinator.View, r *holdfastv1.SubmitRequest, restore *i
 	return d.GetSpec()
 }
 
+// continuedJob returns the specification of the job whose state a submission continues, or nil. `restored` describes the snapshot that
+// the submission names.
+func continuedJob(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, restored *holdfastv1.JobSpec) *holdfastv1.JobSpec {
+	if last := predecessor(view, r, restore); last != nil {
+		return last
+	}
+	// A version that the job already knows keeps the state, although the program's environment still asks for a fresh start.
+	if id, unknown := view.JobID(spec.Name); unknown == nil {
+		if d := view.Describe(id); knownVersion(view, spec, r, d) != nil {
+			return d.Spec
+		}
+	}
+	return restored
+}
+
 // knownVersion finds the job's newest generation that runs the submitted program, and returns spec with that generation's defaults.
 // It returns nil if there is no such generation. This lets a process join its job even after an upgrade or a configuration change
 // has altered the defaults.
@@ -99,7 +113,6 @@ func knownVersion(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv
 		}
 		kept := jobspec.WithDefaultsOf(spec, r, d.Spec)
 		if coordinator.SameShape(kept, d.Spec) {
-			kept.Defaults = cmp.Or(kept.Defaults, d.Spec.Defaults)
 			return kept
 		}
 	}

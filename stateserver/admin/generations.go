@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -96,7 +97,7 @@ func (j *jobService) checkRollback(ctx context.Context, cur *holdfastv1.JobDescr
 	if err := was.CheckDroppedStates(cur); err != nil {
 		return coordinator.Failure(incompatible, err.Error(), "job_id", cur.Summary.JobId)
 	}
-	e := snapshots.CheckContinues(j.s.toContinue(cur), was.Spec, nil)
+	e := snapshots.CheckContinues(j.s.toContinue(cur), migration.Job(was.Spec), nil)
 	if e.GetReason() != incompatible {
 		return nil
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -117,7 +118,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	if e := cmp.Or(checkSpecSize(spec, version), checkEditions(spec, version)); e != nil {
+	if e := cmp.Or(checkSpecSize(spec, version), withoutEditions(spec, version)); e != nil {
 		return nil, failure.Status(e)
 	}
 	if len(r.Release) > maxRelease {
@@ -148,11 +149,8 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if err := checkStorageOfSQL(spec); err != nil {
 		return nil, err
 	}
-	own := spec.Defaults
 	restore, was, unread := j.readRestore(ctx, spec, r)
-	restored := spec.Defaults
-	spec.Defaults = own // a job that exists counts before the snapshot
-	kept, err := j.settlePartitioners(ctx, spec, r, was)
+	kept, err := j.settlePartitioners(ctx, spec, was.GetOperators())
 	if err == nil {
 		err = j.pinSchemas(ctx, spec, r.Release)
 	}
@@ -160,22 +158,28 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	var before *holdfastv1.JobSpec
+	var moved bool
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
-		spec, before, e = settleSpec(view, spec, r, restore, was)
-		continued := continuedOperators(view, spec, r, restore, was)
-		writeEditions(ctx, spec, continued, version)
+		spec, before, e = settleSpec(view, spec, r, restore, was.GetOperators())
+		continued := continuedJob(view, spec, r, restore, was)
+		moved = had030(continued)
 		if id, unknown := view.JobID(spec.Name); unknown != nil || view.JobRecord(id).GetRelease() != r.Release {
-			warnings = append(warnings, jobspec.UncheckedStates(continued, spec)...)
-		}
-		if feature.ProgramDefaults.EnabledAt(version) {
-			spec.Defaults = jobEdition(ctx, view, spec, r, restore, restored)
+			warnings = append(warnings, jobspec.UncheckedStates(continued.GetOperators(), spec)...)
 		}
 	})
 	if e != nil {
 		return nil, failure.Status(e)
 	}
+	stored := spec
+	if moved {
+		warnings = append(warnings, migration.MovedFrom030)
+		if !feature.MigratedJobs.EnabledAt(version) { // the job's edition still decides the partitions of the output that it takes over
+			stored = proto.CloneOf(spec)
+			stored.Defaults = migration.Release030
+		}
+	}
 	res, err := j.submitVersion(ctx, &internalv1.SubmitJob{
-		Spec: spec, SpecVersion: version, SubmissionId: r.SubmissionId, JobId: link.RandomID(), TimeMs: j.s.node.Now().UnixMilli(), Restore: restore,
+		Spec: stored, SpecVersion: version, SubmissionId: r.SubmissionId, JobId: link.RandomID(), TimeMs: j.s.node.Now().UnixMilli(), Restore: restore,
 	}, r)
 	if code := status.Code(err); unread != nil && (code == codes.InvalidArgument || code == codes.NotFound) {
 		return nil, failure.Status(unread) // there was no job to join
@@ -224,9 +228,6 @@ func (j *jobService) completeAnswer(ctx context.Context, out *holdfastv1.SubmitR
 	}
 	if r.Fresh && keepsState {
 		out.Notes = append(out.Notes, fmt.Sprintf("it keeps its state and its positions: only a new version, a new job, or a new run of a suspended job begins without them. `holdfast cancel %s` ends this one", spec.Name))
-	}
-	if r.TakesDefaults && r.Spec.Defaults == "" && traits.Keeps030(spec) {
-		out.Notes = append(out.Notes, "the job keeps the behaviour of release 0.3.0. To change that, set pipeline.defaults (docs/guides/upgrades.md)")
 	}
 }
 
@@ -280,7 +281,7 @@ func ignoredStarts(before, spec *holdfastv1.JobSpec) (warnings []string) {
 
 // settlePartitioners makes sinks keep their previous partitioners. It takes the partitioners from the running job with the same
 // name, or else from the snapshot's operators, or else from the previous job with that name.
-func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, was []*holdfastv1.Operator) ([]string, error) {
+func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.JobSpec, was []*holdfastv1.Operator) ([]string, error) {
 	if !slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return traits.WritesTopics(traits.OfSink(o.Sink)) }) {
 		return nil, nil
 	}
@@ -292,7 +293,7 @@ func (j *jobService) settlePartitioners(ctx context.Context, spec *holdfastv1.Jo
 	if coordinator.Ended(last.GetSummary().GetStatus()) {
 		slices.Reverse(before)
 	}
-	return output.SettlePartitioners(spec, r.TakesPartitioner, before...), nil
+	return output.SettlePartitioners(spec, before...), nil
 }
 
 // List implements holdfastv1.JobService.

@@ -9,7 +9,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -22,8 +21,8 @@ import (
 )
 
 // restore reads the metadata of a snapshot, and checks that a job may start from it: every file must exist, and the states must fit
-// the specification. It fills in the key groups and the edition that the program has not set.
-func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
+// the specification. It fills in the key groups that the program has not set. `was` has what the snapshot says of its job.
+func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest, from *holdfastv1.RestoreFrom) (out *internalv1.Restore, was *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	from.Path = strings.TrimSuffix(from.Path, "/"+storage.MetadataName)
 	what := "the job cannot begin from " + from.Path
 	r, err := s.states.OpenSnapshot(ctx, from.Path)
@@ -37,8 +36,6 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
 	}
-	writeSnapshotEditions(m, s.node.ClusterVersion())
-	spec.Defaults = cmp.Or(spec.Defaults, defaults.JobOfSnapshot(m))
 	s.inheritKeyGroups(spec, request.Spec, r)
 	allow := from.AllowNonRestoredState
 	if e := cmp.Or(r.CheckFits(spec, allow), r.CheckFields(spec, allow, request.DroppedStates)); e != nil {
@@ -66,11 +63,11 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 		out.OwnerJobId = m.JobId
 		out.Copied = s.isCopy(r.BaseURL(), m.JobId)
 	}
-	seen := map[string]string{}
+	was, seen := &holdfastv1.JobSpec{MigratedFrom: m.Defaults}, map[string]string{}
 	for _, o := range m.Operators {
-		was, seen[o.Operator.Uid] = append(was, o.Operator), o.KeyType
+		was.Operators, seen[o.Operator.Uid] = append(was.Operators, o.Operator), o.KeyType
 	}
-	out.KeyTypes = coordinator.RestoredKeyTypes(was, spec.Operators, seen)
+	out.KeyTypes = coordinator.RestoredKeyTypes(was.Operators, spec.Operators, seen)
 	for _, o := range spec.Operators {
 		restoreProgress(out, r.Operator(o.Uid), coordinator.EventTime(spec))
 		if o.Source == nil {

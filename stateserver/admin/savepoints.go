@@ -18,7 +18,7 @@ import (
 // readRestore reads the snapshot that a job is to start from. If reading fails, the submission may still join an existing job, but
 // must not create one. To enforce that, readRestore then returns a restore point without the snapshot's hash, and the log refuses
 // to create a job from such a restore point.
-func (j *jobService) readRestore(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest) (r *internalv1.Restore, was []*holdfastv1.Operator, e *holdfastv1.Error) {
+func (j *jobService) readRestore(ctx context.Context, spec *holdfastv1.JobSpec, request *holdfastv1.SubmitRequest) (r *internalv1.Restore, was *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	from := request.Restore
 	if from == nil {
 		return nil, nil, nil

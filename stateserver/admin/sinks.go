@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -10,8 +9,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
@@ -134,6 +133,11 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec) (*hol
 			delete(k.Properties, name)
 		}
 	}
+	if r.Properties[migration.Property] != "" {
+		if err := migration.CheckSink(k.Connector, k.Properties); err != nil {
+			return nil, invalid("properties", "%s", err)
+		}
+	}
 	if e := jobspec.CheckPublished(k); e != nil {
 		return nil, e
 	}
@@ -146,8 +150,7 @@ func redirected(r *holdfastv1.RedirectSinkRequest, k *holdfastv1.SinkSpec) (*hol
 // admitSink validates a sink that comes from a redirection or a snapshot, and checks that the named job may use the sink's secrets
 // and locations.
 func (s *Services) admitSink(ctx context.Context, job string, k *holdfastv1.SinkSpec) *holdfastv1.Error {
-	_, err := s.cfg.Connectors.CheckSink(k)
-	if err := cmp.Or(err, defaults.Check(k.Properties, s.node.ClusterVersion())); err != nil {
+	if _, err := s.cfg.Connectors.CheckSink(k); err != nil {
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "properties")
 	}
 	return access.RequireSink(ctx, job, k)

@@ -11,8 +11,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/jobname"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/publish"
@@ -78,21 +78,13 @@ func (t *Table) CheckSource(spec Spec) ([]Place, error) {
 	if err != nil {
 		return nil, err
 	}
-	own, err := ForSource(spec)
-	if err != nil {
-		return nil, err
-	}
-	return k.Check(own, t.Env)
+	return k.Check(ForSource(spec), t.Env)
 }
 
-// ForSink returns the part of a sink's specification that concerns the sink's connector, with the defaults of the sink's edition.
-// An unknown edition stays among the properties, so that the connector refuses it.
+// ForSink returns the part of a sink's specification that concerns the sink's connector.
 func ForSink(k *holdfastv1.SinkSpec) Spec {
-	spec := Spec{Connector: k.GetConnector(), Topics: k.GetTopics(), Properties: k.GetProperties()}
-	if own, err := expanded(defaults.Sink, spec); err == nil {
-		spec = own
-	}
-	spec.Properties = WithoutPolicy(spec.Properties)
+	spec := Spec{Connector: k.GetConnector(), Topics: k.GetTopics()}
+	spec.Properties = WithoutPolicy(migration.SinkProperties(spec.Connector, k.GetProperties()))
 	if gate := new(planv1.Operator); len(k.GetSqlGate()) > 0 && proto.Unmarshal(k.GetSqlGate(), gate) == nil {
 		spec.SQL = gate
 	}
@@ -105,11 +97,7 @@ func (t *Table) CheckSink(spec *holdfastv1.SinkSpec) ([]Place, error) {
 	if err != nil {
 		return nil, err
 	}
-	properties, err := defaults.Expand(defaults.Sink, spec.Connector, spec.Properties)
-	if err != nil {
-		return nil, err
-	}
-	if _, err := PolicyOf(properties); err != nil {
+	if _, err := PolicyOf(migration.SinkProperties(spec.Connector, spec.Properties)); err != nil {
 		return nil, err
 	}
 	places, err := k.Check(ForSink(spec), t.Env)

@@ -34,7 +34,6 @@ func TestConnectors_PageIsTheTable(t *testing.T) {
 	table, err := newConnectors(nil, nil)
 	require.NoError(t, err)
 	want := "# Properties of connectors and formats\n\n`make docs` writes this page from the code.\n" +
-		"The tables show the defaults for a new job. An older source or sink keeps [an earlier release's defaults](../guides/upgrades.md#defaults); its property `defaults` names that release.\n" +
 		sections("source", table.Sources) + sections("sink", table.Sinks) + kafkaSection() +
 		"\n## Every exactly-once sink\n\n" + settings.Table(&connector.PolicySettings{}) +
 		"\n## Formats\n" + formatSections()

@@ -1,14 +1,13 @@
 package jobview
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 )
@@ -42,11 +41,11 @@ func RollbackTarget(now *holdfastv1.JobDescription, to uint32, describe func(job
 	return nil, nil
 }
 
-// withoutTraits returns a copy of a specification without the traits, which a generation from before a cluster upgrade lacks.
+// withoutTraits returns a copy of a specification without the traits and editions, in which generations differ after a cluster upgrade.
 func withoutTraits(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	spec = proto.CloneOf(spec)
 	traits.Drop(spec)
-	spec.Defaults = cmp.Or(spec.Defaults, defaults.Release040) // the cluster may not have written it yet
+	migration.Drop(spec)
 	return spec
 }
 

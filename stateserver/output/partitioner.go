@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/holdfast-io/holdfast/internal/kafkaconf"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -30,16 +31,14 @@ func SinksIn(operators []*holdfastv1.Operator) SinksOf {
 }
 
 // SettlePartitioners fills in the partitioner of each sink in `spec` for which the program sets none. A sink keeps its partitioner
-// from the first specification in `before` that contains the sink. A new sink gets Kafka's default. `takes` is true if the client
-// honors the partitioner property. The warnings name the sinks that keep a partitioner other than the default.
+// from the first specification in `before` that contains the sink. A new sink gets Kafka's default.
+// The warnings name the sinks that keep a partitioner other than the default.
 //
-// Jobs of earlier releases lack the partitioner property. For such jobs, clients used librdkafka's default partitioner, and hosts
-// used Kafka's default for EXACTLY_ONCE sinks. The property stays absent wherever that results in the same partitioner, so that the
-// processes of such a job can still join the job.
-func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf) (warnings []string) {
+// The property stays absent wherever that means the same partitioner, so that a process joins a job that was stored without it.
+func SettlePartitioners(spec *holdfastv1.JobSpec, before ...SinksOf) (warnings []string) {
 	for _, o := range spec.Operators {
 		k := o.Sink
-		if !traits.WritesTopics(traits.OfSink(k)) || !takes && !connector.Published(k) {
+		if !traits.WritesTopics(traits.OfSink(k)) {
 			continue
 		}
 		old := firstSink(o.Uid, before)
@@ -55,7 +54,7 @@ func SettlePartitioners(spec *holdfastv1.JobSpec, takes bool, before ...SinksOf)
 		}
 		absent := connector.Published(k) && old == nil || old != nil && old.Properties[partitionerProperty] == ""
 		delete(properties, partitionerProperty)
-		if !absent || p != partitionerOf(&holdfastv1.SinkSpec{DeliveryGuarantee: k.DeliveryGuarantee}) {
+		if !absent || p != partitionerOf(&holdfastv1.SinkSpec{Connector: k.Connector, Traits: k.Traits, DeliveryGuarantee: k.DeliveryGuarantee}) {
 			properties[partitionerProperty] = p
 		}
 		k.Properties = properties
@@ -74,11 +73,8 @@ func firstSink(uid string, before []SinksOf) *holdfastv1.SinkSpec {
 
 // partitionerOf returns the name of the partitioner that a sink uses, or "" if there is no sink.
 func partitionerOf(k *holdfastv1.SinkSpec) string {
-	switch {
-	case k == nil:
+	if k == nil {
 		return ""
-	case connector.Published(k):
-		return cmp.Or(k.Properties[partitionerProperty], kafkaconf.DefaultPartitioner)
 	}
-	return cmp.Or(k.Properties[partitionerProperty], kafkaconf.LibrdkafkaPartitioner)
+	return cmp.Or(migration.Partitioner(k), kafkaconf.DefaultPartitioner)
 }

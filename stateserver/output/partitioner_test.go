@@ -26,35 +26,32 @@ func kafkaSink(g holdfastv1.DeliveryGuarantee, partitioner string) *holdfastv1.S
 func TestSettlePartitioners_Table(t *testing.T) {
 	for name, c := range map[string]struct {
 		now, old *holdfastv1.SinkSpec
-		client   bool // writes by what it is told
 		property string
 		writes   string
 	}{
-		"a new job":                            {kafkaSink(atLeast, ""), nil, true, "murmur2_random", "murmur2_random"},
-		"a new job without a guarantee":        {kafkaSink(none, ""), nil, true, "murmur2_random", "murmur2_random"},
-		"a new job, published by the hosts":    {kafkaSink(exactly, ""), nil, true, "", "murmur2_random"},
-		"an earlier client":                    {kafkaSink(atLeast, ""), nil, false, "", "consistent_random"},
-		"a job of an earlier release":          {kafkaSink(atLeast, ""), kafkaSink(atLeast, ""), true, "", "consistent_random"},
-		"one published by the hosts":           {kafkaSink(exactly, ""), kafkaSink(exactly, ""), true, "", "murmur2_random"},
-		"its guarantee becomes exactly-once":   {kafkaSink(exactly, ""), kafkaSink(atLeast, ""), true, "consistent_random", "consistent_random"},
-		"the same, with an earlier client":     {kafkaSink(exactly, ""), kafkaSink(none, ""), false, "consistent_random", "consistent_random"},
-		"its guarantee becomes at-least-once":  {kafkaSink(atLeast, ""), kafkaSink(exactly, ""), true, "murmur2_random", "murmur2_random"},
-		"its user says otherwise":              {kafkaSink(atLeast, "murmur2_random"), kafkaSink(atLeast, ""), true, "murmur2_random", "murmur2_random"},
-		"its user says what it does anyway":    {kafkaSink(atLeast, "consistent_random"), kafkaSink(atLeast, ""), true, "", "consistent_random"},
-		"its user no longer says":              {kafkaSink(atLeast, ""), kafkaSink(atLeast, "fnv1a"), true, "fnv1a", "fnv1a"},
-		"exactly-once, chosen":                 {kafkaSink(exactly, "consistent"), nil, true, "consistent", "consistent"},
-		"exactly-once, chosen as it is anyway": {kafkaSink(exactly, "murmur2_random"), kafkaSink(exactly, ""), true, "", "murmur2_random"},
-		"before, it was no sink of Kafka":      {kafkaSink(atLeast, ""), &holdfastv1.SinkSpec{Connector: "file"}, true, "murmur2_random", "murmur2_random"},
+		"a new job":                            {kafkaSink(atLeast, ""), nil, "murmur2_random", "murmur2_random"},
+		"a new job without a guarantee":        {kafkaSink(none, ""), nil, "murmur2_random", "murmur2_random"},
+		"a new job, published by the hosts":    {kafkaSink(exactly, ""), nil, "", "murmur2_random"},
+		"a job of an earlier release":          {kafkaSink(atLeast, ""), kafkaSink(atLeast, ""), "", "consistent_random"},
+		"one published by the hosts":           {kafkaSink(exactly, ""), kafkaSink(exactly, ""), "", "murmur2_random"},
+		"its guarantee becomes exactly-once":   {kafkaSink(exactly, ""), kafkaSink(atLeast, ""), "consistent_random", "consistent_random"},
+		"its guarantee becomes at-least-once":  {kafkaSink(atLeast, ""), kafkaSink(exactly, ""), "murmur2_random", "murmur2_random"},
+		"its user says otherwise":              {kafkaSink(atLeast, "murmur2_random"), kafkaSink(atLeast, ""), "murmur2_random", "murmur2_random"},
+		"its user says what it does anyway":    {kafkaSink(atLeast, "consistent_random"), kafkaSink(atLeast, ""), "", "consistent_random"},
+		"its user no longer says":              {kafkaSink(atLeast, ""), kafkaSink(atLeast, "fnv1a"), "fnv1a", "fnv1a"},
+		"exactly-once, chosen":                 {kafkaSink(exactly, "consistent"), nil, "consistent", "consistent"},
+		"exactly-once, chosen as it is anyway": {kafkaSink(exactly, "murmur2_random"), kafkaSink(exactly, ""), "", "murmur2_random"},
+		"before, it was no sink of Kafka":      {kafkaSink(atLeast, ""), &holdfastv1.SinkSpec{Connector: "file"}, "murmur2_random", "murmur2_random"},
 	} {
 		said := maps.Clone(c.now.Properties)
 		spec := &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "source"}, {Uid: "out", Sink: c.now}}}
 		nothing := func(string) *holdfastv1.SinkSpec { return nil }
 		before := SinksIn([]*holdfastv1.Operator{{Uid: "out", Sink: c.old}, {Uid: "source"}})
-		warnings := SettlePartitioners(spec, c.client, nothing, before)
+		warnings := SettlePartitioners(spec, nothing, before)
 		if got := c.now.Properties["partitioner"]; got != c.property || partitionerOf(c.now) != c.writes {
 			t.Errorf("%s: the property is %q, and it writes by %s; want %q, %s", name, got, partitionerOf(c.now), c.property, c.writes)
 		}
-		if kept := c.client && said["partitioner"] == "" && c.writes != "murmur2_random"; kept != (len(warnings) == 1) && c.client {
+		if kept := said["partitioner"] == "" && c.writes != "murmur2_random"; kept != (len(warnings) == 1) {
 			t.Errorf("%s: warnings %q", name, warnings)
 		}
 	}

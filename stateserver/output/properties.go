@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
@@ -42,7 +42,7 @@ func CheckSink(k *holdfastv1.SinkSpec) (without []string, err error) {
 	if !coordinator.Gathered(k) {
 		own := connector.WithoutPolicy(k.Properties)
 		if own["format"] != "" {
-			delete(own, defaults.Property)
+			delete(own, migration.Property)
 		}
 		without, err = kafka.CheckProperties(own)
 	}

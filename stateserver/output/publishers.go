@@ -13,8 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/budget"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	"github.com/holdfast-io/holdfast/internal/refcount"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -263,11 +263,7 @@ func (w *publication) once(ctx context.Context, d coordinator.Publication) error
 
 // publish opens the sink's target and runs a publisher on that target.
 func (w *publication) publish(ctx context.Context, d coordinator.Publication) error {
-	properties, err := defaults.Expand(defaults.Sink, w.spec.GetConnector(), w.spec.GetProperties())
-	if err != nil {
-		return err
-	}
-	policy, err := connector.PolicyOf(properties)
+	policy, err := connector.PolicyOf(migration.SinkProperties(w.spec.GetConnector(), w.spec.GetProperties()))
 	if err != nil {
 		return err
 	}

@@ -167,7 +167,6 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
 		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Embedder: link{x}, Logger: x.log, Memory: x.cfg.Memory,
 		Reports: plan.GetReports() || plan.GetSubmitted() != nil, Host: probe.Cut(plan.GetHost(), maxName), PID: plan.GetPid(),
-		TakesDefaults: plan.GetTakesDefaults(),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
@@ -22,6 +23,9 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool) *holdfastv1.Err
 		if e := r.CheckDefinition(o); e != nil && !allow {
 			return e
 		}
+	}
+	if err := migration.CheckKept(r.operators(), spec); err != nil {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, err.Error())
 	}
 	heads := coordinator.ChainHeads(spec.Operators)
 	for _, o := range r.snap.Metadata.Operators {
@@ -53,11 +57,14 @@ func (r *Reader) CheckFits(spec *holdfastv1.JobSpec, allow bool) *holdfastv1.Err
 // CheckFields returns an error if a job would lose or misread a field of a state in the snapshot. If `allow` is set, the job may lose
 // any field. `dropped` is as in [CheckContinues].
 func (r *Reader) CheckFields(spec *holdfastv1.JobSpec, allow bool, dropped []string) *holdfastv1.Error {
-	var operators []*holdfastv1.Operator
+	return jobspec.CheckKeptStates(r.operators(), spec, jobspec.Accepted{Drops: dropped, AllLosses: allow})
+}
+
+func (r *Reader) operators() (operators []*holdfastv1.Operator) {
 	for _, o := range r.snap.Metadata.Operators {
 		operators = append(operators, o.Operator)
 	}
-	return jobspec.CheckKeptStates(operators, spec, jobspec.Accepted{Drops: dropped, AllLosses: allow})
+	return operators
 }
 
 // CheckDefinition refuses an operator whose windows or joins differ from those that the snapshot stores under the same uid. A job

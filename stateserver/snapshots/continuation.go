@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -23,7 +24,7 @@ func CheckContinues(running, submitted *holdfastv1.JobSpec, dropped []string) *h
 	}
 	m := &holdfastv1.CheckpointMetadata{}
 	var operators []*holdfastv1.Operator
-	for _, o := range running.GetOperators() {
+	for _, o := range migration.Job(running).GetOperators() { // below cluster version 15, the stored job is not migrated yet
 		operators = append(operators, o)
 		if !slices.Contains(dropped, o.Uid+"/*") {
 			m.Operators = append(m.Operators, assumed(o, dropped))

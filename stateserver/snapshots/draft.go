@@ -13,7 +13,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
 	"github.com/holdfast-io/holdfast/internal/version"
@@ -99,12 +98,9 @@ func NewDraft(cfg DraftConfig) *Draft {
 		if cfg.JobName == "" {
 			d.m.JobName = was.JobName
 		}
-		edition := defaults.OfSnapshot(was) // the new savepoint no longer says which release wrote the base
-		d.m.Defaults = defaults.JobOfSnapshot(was)
 		for _, o := range was.Operators {
 			x := d.add(&holdfastv1.OperatorSnapshot{Operator: proto.CloneOf(o.Operator), Positions: o.Positions, Stops: o.Stops, KeyType: o.KeyType})
 			x.base = o
-			defaults.Write(x.Operator, edition)
 		}
 	}
 	d.m.HoldfastVersion, d.m.Kind = version.Version, holdfastv1.SnapshotKind_SNAPSHOT_KIND_SAVEPOINT

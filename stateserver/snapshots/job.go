@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
@@ -39,6 +40,7 @@ func OfJob(snap *coordinator.Snapshot, src Source) *Reader {
 // states that the specification declares.
 func jobManifest(snap *coordinator.Snapshot) *holdfastv1.CheckpointMetadata {
 	m := manifestOf(snap, Target{Kind: holdfastv1.SnapshotKind_SNAPSHOT_KIND_CHECKPOINT})
+	migration.Snapshot(m)
 	for _, op := range m.Operators {
 		uid, unkeyed := op.Operator.Uid, len(op.Operator.OperatorStates) > 0
 		v := vertexOf(snap, uid)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/diskspace"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/backend"
 	"github.com/holdfast-io/holdfast/stateserver/backend/filestore"
@@ -36,13 +37,14 @@ type Reader struct {
 	job      *job              // nil if the state is in files
 }
 
-// Open reads the manifest in a directory. If `backends` is nil, only files in the canonical format can be read. The caller must
-// close the Reader last, after closing everything that was opened through the Reader.
+// Open reads and migrates the manifest in a directory. If `backends` is nil, only files in the canonical format can be read. The caller
+// must close the Reader last, after closing everything that was opened through the Reader.
 func Open(ctx context.Context, registry *storage.Registry, backends Backends, url string) (*Reader, error) {
 	snap, err := metadata.Load(ctx, registry, url)
 	if err != nil {
 		return nil, err
 	}
+	migration.Snapshot(snap.Metadata)
 	r := &Reader{snap: snap, files: storage.WithRetry(snap.Files, storage.DefaultRetry), backends: backends}
 	var operators []*holdfastv1.Operator
 	for _, o := range snap.Metadata.Operators {

@@ -96,7 +96,7 @@ func (c *jobCatalog) sameDatabase(ctx context.Context, a, b map[string]string) b
 
 // FileColumns implements catalog.Catalog.
 func (c *jobCatalog) FileColumns(ctx context.Context, files *planv1.Connector) ([]*planv1.Column, error) {
-	spec := connector.Spec{Connector: files.GetName(), Topics: files.GetTopics(), Properties: withEdition(files.GetProperties())}
+	spec := connector.Spec{Connector: files.GetName(), Topics: files.GetTopics(), Properties: files.GetProperties()}
 	places, err := c.table.CheckSource(spec)
 	if err != nil {
 		return nil, err
@@ -104,9 +104,7 @@ func (c *jobCatalog) FileColumns(ctx context.Context, files *planv1.Connector) (
 	if err := c.authorize(ctx, spec.Properties, places); err != nil {
 		return nil, err
 	}
-	if spec, err = connector.ForSource(spec); err != nil {
-		return nil, err
-	}
+	spec = connector.ForSource(spec)
 	if files.GetEdition() == 0 {
 		return filesource.FormerColumns(ctx, spec, c.table.Env)
 	}

@@ -118,10 +118,7 @@ func (x *submission) rebuilds() bool {
 // prepareSources makes sure that the databases can be followed.
 func (x *submission) prepareSources(ctx context.Context, next *stored) error {
 	for _, o := range next.operators(readsDatabase) {
-		spec, err := sourceSpec(x.node, x.response.Name, o)
-		if err == nil {
-			err = pgsource.Connector{}.Probe(ctx, spec, x.catalog.table.Env)
-		}
+		err := pgsource.Connector{}.Probe(ctx, sourceSpec(x.node, x.response.Name, o), x.catalog.table.Env)
 		if err != nil {
 			return err
 		}
@@ -130,7 +127,7 @@ func (x *submission) prepareSources(ctx context.Context, next *stored) error {
 }
 
 // sourceSpec returns the specification with which a job opens a source.
-func sourceSpec(node Node, job string, o *planv1.Operator) (connector.Spec, error) {
+func sourceSpec(node Node, job string, o *planv1.Operator) connector.Spec {
 	return connector.ForSource(specOf(o, connector.Spec{Owner: connector.Owner{ClusterID: node.Link().ClusterID(), JobName: job}}))
 }
 

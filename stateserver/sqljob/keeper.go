@@ -132,7 +132,7 @@ func (k *keeper) turnTo(d *holdfastv1.JobDescription) (err error) {
 	if next.plan != nil {
 		next.builds = next.plan.builds()
 		next.distrust = next.plan.distrust()
-		if next.settings, err = readSettings(next.plan.script.GetSettings(), next.plan.script.GetOverrides()); err != nil {
+		if next.settings, err = next.plan.readSettings(); err != nil {
 			return err
 		}
 	}

@@ -83,7 +83,7 @@ func (x *submission) letterSink(s *stored, o *planv1.Operator, given jobSettings
 		if filepath.IsAbs(path) {
 			path = "file://" + filepath.ToSlash(filepath.Clean(path))
 		}
-		return &holdfastv1.SinkSpec{Connector: "filesystem", Topics: []string{path}, Properties: withEdition(map[string]string{"format": "json"})}, nil
+		return &holdfastv1.SinkSpec{Connector: "filesystem", Topics: []string{path}, Properties: map[string]string{"format": "json"}}, nil
 	}
 	for _, near := range slices.Concat([]*planv1.Operator{o}, s.plan.Operators) {
 		if c := connectorOf(near); c.GetName() == "kafka" {

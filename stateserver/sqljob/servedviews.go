@@ -186,10 +186,9 @@ func (s *servedViews) tend(ctx context.Context, checkpoint bool) {
 	s.tidiedAt = time.Now()
 	ctx, cancel := context.WithTimeout(ctx, visitLimit)
 	defer cancel()
-	if spec, err := sourceSpec(k.node, k.name, k.plan.plan.Operators[0]); err == nil {
-		if slot, err := pgsource.SlotOver(ctx, registry.Conn(), spec, k.node.Connectors().Env); err == nil {
-			k.service.slots.Store(k.name, visitedSlot{slot, time.Now()})
-		}
+	spec := sourceSpec(k.node, k.name, k.plan.plan.Operators[0])
+	if slot, err := pgsource.SlotOver(ctx, registry.Conn(), spec, k.node.Connectors().Env); err == nil {
+		k.service.slots.Store(k.name, visitedSlot{slot, time.Now()})
 	}
 	_ = registry.ReturnIdentities(ctx, inputsOf(k.plan))
 	strays, _ := registry.Strays(ctx)

@@ -14,6 +14,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -96,6 +97,11 @@ func readSettings(script, overrides map[string]string) (s jobSettings, err error
 		return s, errors.New("name a savepoint with --from-savepoint, not with SET")
 	}
 	return s, nil
+}
+
+// readSettings reads the settings with which a plan was stored.
+func (s *stored) readSettings() (jobSettings, error) {
+	return readSettings(migration.Settings(s.script.GetSettings()), migration.Settings(s.script.GetOverrides()))
 }
 
 // readOwn reads the settings of ownKeys that the job itself needs.

@@ -87,7 +87,7 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	if err != nil {
 		return err
 	}
-	given, err := readSettings(found.script.GetSettings(), found.script.GetOverrides())
+	given, err := found.readSettings()
 	if err != nil {
 		return err
 	}

@@ -10,7 +10,6 @@ import (
 	"strings"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
-	"github.com/holdfast-io/holdfast/coordinator/defaults"
 	"github.com/holdfast-io/holdfast/internal/engine/givensource"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
@@ -105,13 +104,6 @@ func unionState(name string) *holdfastv1.OperatorStateDescriptor {
 	return &holdfastv1.OperatorStateDescriptor{Name: name, Mode: holdfastv1.OperatorStateMode_OPERATOR_STATE_MODE_UNION, Type: "bytes"}
 }
 
-// edition names the defaults of the connectors in a plan. A planner that wants later ones must name them in the plan.
-const edition = defaults.Release030
-
-func withEdition(properties map[string]string) map[string]string {
-	return defaults.With(maps.Clone(properties), edition)
-}
-
 // openSource completes a specification, and returns the source of an operator. VALUES have one empty record, at which the operator
 // emits their rows.
 func openSource(ctx context.Context, node Node, name string, o *planv1.Operator, spec connector.Spec) (source.Source, error) {
@@ -126,7 +118,7 @@ func specOf(o *planv1.Operator, spec connector.Spec) connector.Spec {
 	c := connectorOf(o)
 	spec.Connector = c.GetName()
 	spec.Topics = c.GetTopics()
-	spec.Properties = withEdition(c.GetProperties())
+	spec.Properties = maps.Clone(c.GetProperties())
 	spec.Owner.OperatorUID = o.GetUid()
 	spec.SQL = o
 	return spec
@@ -182,7 +174,7 @@ func (x *submission) describeSink(ctx context.Context, planned *planv1.Operator,
 		return err
 	}
 	o.Sink = &holdfastv1.SinkSpec{
-		Connector: c.GetName(), Topics: c.GetTopics(), Properties: withEdition(c.GetProperties()),
+		Connector: c.GetName(), Topics: c.GetTopics(), Properties: maps.Clone(c.GetProperties()),
 		DeliveryGuarantee: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE,
 	}
 	if traits.OfNamedSink(c.GetName()).GetInProgram() {

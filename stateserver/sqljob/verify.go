@@ -137,11 +137,7 @@ func (v *verification) addResult(gate *planv1.Operator, side int) {
 // begin takes the snapshots, and then checks that the job is still the same and has skipped nothing.
 func (v *verification) begin(ctx context.Context, job pgverify.Job) (*pgverify.Comparison, error) {
 	name := v.catalog.job
-	source, err := sourceSpec(v.node, name, v.source)
-	if err != nil {
-		return nil, err
-	}
-	job.Source = source
+	job.Source = sourceSpec(v.node, name, v.source)
 	job.Env = v.catalog.table.Env
 	job.Checkpoint = func() { v.node.Planned().RequestCheckpoint(ctx, v.job.GetSummary().GetJobId()) }
 	comparison, err := pgverify.Begin(ctx, job)

@@ -159,8 +159,7 @@ func (w *Watcher) open(h coordinator.SlotHolder, o *holdfastv1.Operator) (connec
 	if !ok {
 		return nil, spec, errors.New("the leader lacks the source's connector")
 	}
-	spec, err := connector.ForSource(spec)
-	return holder, spec, err
+	return holder, connector.ForSource(spec), nil
 }
 
 // `measure` returns nil for a slot that its source may be about to create.

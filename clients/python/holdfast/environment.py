@@ -28,7 +28,6 @@ from .engine.job.recorderrors import Policies
 from .engine.job.release import complete
 from .engine.job.uids import judge, numbered, renamed
 from .engine.provisional.consumers import settle_holds
-from .engine.rowcodec.edition import RELEASE_030, forget_edition, note_edition
 from .engine.slot.attempt import Program
 from .engine.statecodec.migration import check_accepted
 from .engine.through.through import Ends, align, check_topics, strategies
@@ -181,13 +180,8 @@ class StreamExecutionEnvironment(Settings):
         told = strategies(self._nodes, self._checkpoint.interval_ms)
         tell_time(self._nodes, spec.operators, heads(self._nodes, self._parallelism), told)
         self.complete(spec)
-        self._follow_edition(spec.defaults)
         check_topics(nodes, spec.operators)
         return spec
-
-    def _follow_edition(self, edition: str) -> None:
-        for node in self._nodes:
-            node.flow.keeps_030 = edition == RELEASE_030
 
     def _apply_exactly_once(self) -> None:
         """Changes the defaults of the complete job, so that the order of the program's calls does not matter."""
@@ -245,15 +239,13 @@ class StreamExecutionEnvironment(Settings):
         request = job.SubmitRequest(
             spec=spec, submission_id=os.environ.get("HOLDFAST_SUBMISSION_ID"), restore=self.restore(), takes_partitioner=True,
             own_parallelism=[node.uid for node in nodes.values() if node.parallelism],
-            default_incremental=not self._incremental_set, takes_defaults=True,
+            default_incremental=not self._incremental_set,
         )
         complete(request)
 
         def accept(accepted: job.JobSpec) -> None:
-            """Gives the job its edition, and each sink the specification that the cluster has stored."""
+            """Gives each sink the specification that the cluster has stored."""
             check_accepted(spec, accepted)
-            self._follow_edition(accepted.defaults or spec.defaults)
-            note_edition(self, accepted.defaults or spec.defaults)
             if spec.strict_time and not accepted.strict_time:
                 raise JobProgramError("the program asks for strict time, which the nodes do not support yet: upgrade them")
             finals = any(node.flow.hold is not None and not node.flow.hold.implicit for node in self._nodes)
@@ -279,7 +271,6 @@ class StreamExecutionEnvironment(Settings):
         try:
             execution.run(request, accept)
         finally:
-            forget_edition(self)
             self._stopped.clear()  # it was for this call
 
     def attach(self, job_name: str) -> Attached:

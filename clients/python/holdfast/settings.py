@@ -104,7 +104,6 @@ class Settings:
         self.strict_time: bool = get("pipeline.strict-time", False) or get("pipeline.flink-semantics", False)
         self._exactly_once: bool = get("pipeline.exactly-once", False)
         self._max_idle_lag: int = get("pipeline.max-idle-lag", 0)
-        self._defaults: str = get("pipeline.defaults", "")
         self.reuses_objects: bool = get("pipeline.object-reuse", False)
         self.forwards_logs: bool = get("pipeline.forward-logs", True)
         self.forwards_program_logs: bool = get("pipeline.forward-program-logs", False)
@@ -129,12 +128,6 @@ class Settings:
         These are defaults: an interval, a start or a guarantee that the program sets stays. The job's first log lines say what
         each sink guarantees."""
         self._exactly_once = True
-        return self
-
-    def set_defaults(self: S, release: str) -> S:
-        """Gives the job the behaviour of a release, "0.3.0" or "0.4.0" (pipeline.defaults). Without it, a job keeps the behaviour
-        that it began with, and a new job gets that of 0.4.0. docs/guides/upgrades.md lists the differences."""
-        self._defaults = release
         return self
 
     @property
@@ -253,7 +246,6 @@ class Settings:
     def complete(self, spec: job.JobSpec) -> None:
         """Adds the settings to a specification."""
         spec.strict_time, spec.max_idle_lag_ms = self.strict_time, self._max_idle_lag
-        spec.defaults = self._defaults
         if self._errors.passes_over():
             spec.record_error_action = self._errors.proto()
         spec.checkpoint.CopyFrom(self._checkpoint)

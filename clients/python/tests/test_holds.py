@@ -52,9 +52,9 @@ CONSUMERS: dict[str, Step] = {
 }
 
 
-def paused(build: Step, defaults: str = "") -> StreamTest:
+def paused(build: Step) -> StreamTest:
     """Returns a test in which the clock has closed a window, and another record has revised it."""
-    test = StreamTest(build, configure=lambda env: env.set_defaults(defaults))
+    test = StreamTest(build)
     test.send("a", at=100)
     test.watermark(5000, data_time=0)
     test.send("a", at=200)
@@ -201,15 +201,6 @@ def test_time_waits_only_a_little_longer_than_the_values() -> None:
 def test_a_function_without_timers_sees_data_time_too() -> None:
     test = paused(lambda words: words.final().process(lambda _, ctx: [ctx.timer_service().current_watermark()]))
     assert test.output()[-1] == 0
-
-
-@pytest.mark.parametrize("name", CONSUMERS)
-def test_no_consumer_of_a_job_of_030_waits(name: str) -> None:
-    assert paused(lambda words: CONSUMERS[name](counts(words)), "0.3.0").output() == [("a", 0, 1), ("a", 0, 2)]
-
-
-def test_no_timer_of_a_job_of_030_waits() -> None:
-    assert paused(lambda words: words.final().key_by(str).process(Alarm()), "0.3.0").output() == ["value", 1100, "late", 1200]
 
 
 def test_a_revision_without_its_first_version_is_reported() -> None:

@@ -35,11 +35,8 @@ export interface JobOptions {
    * sees.
    */
   objectReuse?: boolean
-  /**
-   * The release whose behaviour the job has (docs/guides/upgrades.md). By default a job keeps the behaviour that it began with, and a new
-   * job gets that of 0.4.0.
-   */
-  defaults?: "0.3.0" | "0.4.0"
+  /** Has no effect. Any other value is refused, with its replacement. */
+  defaults?: "0.4.0"
   /** Any other job setting from docs/reference/configuration.md: `{ "state.backend.type": "rocksdb" }`. */
   settings?: Record<string, string | number | boolean | undefined>
 }

@@ -1,7 +1,6 @@
 import { refuse } from "./codecs.js"
 import type { Codec, Encoded } from "./columns.js"
 import { warnOnce } from "./copies.js"
-import { keeps030 } from "./edition.js"
 
 const MOST_SHAPES = 1024
 
@@ -47,12 +46,12 @@ function leaves(key: unknown): unknown[] {
  * Creates the check of a join's keys, which reports whether a key can have partners. As in SQL, a key that is null or has a null
  * part cannot. The check warns about keys that mix numbers and bigints, whose bytes differ even if they are equal.
  */
-export function joinKeyCheck(): (key: unknown, type: string, edition?: string) => boolean {
+export function joinKeyCheck(): (key: unknown, type: string) => boolean {
   let first: string[] | undefined
-  return (key, type, edition) => {
+  return (key, type) => {
     if (type !== "json" && typeof key !== "object") return key !== undefined
     const parts = leaves(key)
-    if (parts.some((part) => part == null)) return key != null && keeps030(edition)
+    if (parts.some((part) => part == null)) return false
     first ??= parts.map((part) => typeof part)
     const mixes = (part: unknown, i: number) =>
       typeof part === "number" ? first?.[i] === "bigint" : typeof part === "bigint" && first?.[i] === "number"

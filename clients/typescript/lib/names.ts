@@ -1,6 +1,5 @@
 // How the names of a record are compared with the fields of a row type. The nodes do the same for files (internal/rows/header.go).
 import { warnOnce } from "./copies.js"
-import { readsAs030 } from "./edition.js"
 
 type Members = Record<string, unknown>
 
@@ -74,7 +73,6 @@ export class FieldNames {
   }
 
   #fieldOf(name: string): string | null {
-    if (readsAs030()) return this.#fields.includes(name) ? name : null
     let field = this.#known.get(name)
     if (field === undefined) {
       field = this.#fields.includes(name) ? name : (this.#byFold.get(fold(name)) ?? null)

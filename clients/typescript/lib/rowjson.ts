@@ -2,7 +2,6 @@
 import { checkJson, inField, mapValues, refuse } from "./codecs.js"
 import type { Codec } from "./columns.js"
 import { hidesContent } from "./copies.js"
-import { readsAs030 } from "./edition.js"
 import { exactInstant } from "./instants.js"
 import { keepsPlainValues } from "./references.js"
 
@@ -41,7 +40,7 @@ export const exactJson: Codec<unknown> = keepsPlainValues({
   },
   decode(data, start, end) {
     const text = data.toString("utf8", start, end)
-    return LONG_DIGITS.test(text) && !readsAs030() ? untyped(parseRow(text)) : parseJson(text)
+    return LONG_DIGITS.test(text) ? untyped(parseRow(text)) : parseJson(text)
   },
 })
 

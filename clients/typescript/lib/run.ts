@@ -5,7 +5,6 @@ import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_thread
 import { Receiver } from "./committed.js"
 import type { Replies, ToConnection, ToProgram } from "./connection.js"
 import type { Delivery } from "./delivery.js"
-import { noteEdition } from "./edition.js"
 import { access, type Environment, forwarded, isOn, release } from "./environment.js"
 import {
   Answer,
@@ -64,7 +63,7 @@ const to = (level: string) => (text: string) => console.error(`${new Date().toIS
 const stderr = { info: to("INFO"), warn: to("WARN"), error: to("ERROR") }
 
 function connect(job: Job, env: Environment, configFile: string, replies: Replies): Worker {
-  const about = { host: hostname(), pid: process.pid, reports: true, takesDefaults: true }
+  const about = { host: hostname(), pid: process.pid, reports: true }
   // A node that would ignore an option of a join refuses these kinds of step.
   const steps = job.plan.steps.map((step) => {
     if (step.join?.waitsForTable) return { ...step, join: undefined, waitingJoin: step.join }
@@ -105,7 +104,6 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
   const lines: Log[] = []
   const forwarding = tee(logger, lines)
   const open = (call: Call, stream: number) => {
-    if (call.open) noteEdition(job, call.open.defaults)
     const sibling = [...instances.values()].find((other) => other.subtask.chain === call.open?.chain)
     const instance = new Instance(job.works[call.step] as Work, objectReuse, sibling?.references, (id, read) => {
       post({ answer: RunRequest.encode({ answer: Answer.fromPartial({ id, read }) }).finish(), stream, reads: true })
@@ -162,7 +160,6 @@ export async function run(job: Job, { signal, logger = stderr, env = process.env
     signal?.removeEventListener("abort", stop)
     port1.close()
     await Promise.all([closeAll(), connection?.terminate()])
-    noteEdition(job)
   }
 }
 

@@ -1,7 +1,6 @@
 /** Runs a job in a test, without a cluster and without Kafka. @module */
 import { Cells, column, decode, type Encoded, pack, toBuffer } from "./columns.js"
 import { warnOnce } from "./copies.js"
-import { SETTING } from "./edition.js"
 import { isOn } from "./environment.js"
 import {
   type Answer,
@@ -274,7 +273,7 @@ export class TestRun {
     for (const [step, work] of this.job.works.entries()) {
       if (!work) continue
       const { jobName, settings } = this.job.plan
-      const open = { jobName, defaults: settings[SETTING], parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
+      const open = { jobName, parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
       this.#instances.set(step, new Instance(work, isOn("object-reuse", this.job.plan.settings)))
       await this.#instances.get(step)?.execute(Call.fromPartial({ kind: CallKind.OPEN, open }))
     }

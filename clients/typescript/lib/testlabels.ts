@@ -1,5 +1,4 @@
 // Provisional results in the test helper. No withdrawals are sent: a step that keeps a value checks the value's stamp instead.
-import { keeps030, SETTING } from "./edition.js"
 import { type Input, JoinKind, type Step } from "./generated/simple.js"
 import { isStateless } from "./graph.js"
 
@@ -73,9 +72,7 @@ export function lagsOf(steps: Step[], strict: boolean, settings: Record<string, 
       ownLag: Number((window ?? join)?.allowedLatenessMs ?? 0) + grace,
       takesProvisional: takes,
       waits,
-      timeWait: keeps030(settings[SETTING])
-        ? 0
-        : Math.max(0, ...before.map(({ timeWait }) => timeWait), ...waits.map((wait) => wait?.longest ?? 0)),
+      timeWait: Math.max(0, ...before.map(({ timeWait }) => timeWait), ...waits.map((wait) => wait?.longest ?? 0)),
       provisional: makes || (takes && (isStateless(step) || (!!join && !by))),
     })
   }
@@ -91,7 +88,7 @@ function waitOf(step: Step, input: Input, strict: boolean, settings: Record<stri
   const [keyed, counted] = [!!input.keyType, !!window?.assigner?.count]
   const appends = connectorSink && connectorSink.connector !== "program" && !connectorSink.properties.key
   const irreversible = counted || (f && (f.capacity || step.inputs.some(({ keyType }) => keyType)))
-  const holds = appends || (irreversible && !input.revisions && !strict && !keeps030(settings[SETTING]))
+  const holds = appends || (irreversible && !input.revisions && !strict)
   return holds ? { longest: maxIdleLag(settings), implicit: true, keyed, counted } : undefined
 }
 

@@ -7,7 +7,6 @@
 //	go pending     windows of every kind, joins and timers
 //	go revisions   provisional results, final results, distinct and top
 //	go tables      copies of tables of PostgreSQL
-//	go editions    what differs between 0.3.0 and 0.4.0
 //	go plain       a job without checkpoints, a table join, and results in implicit holds
 //	go manyfiles   a chain with more than 64 state files
 package main
@@ -25,10 +24,10 @@ import (
 func main() {
 	programs := map[string]func(context.Context, []string) error{
 		"kinds": runKinds, "settings": runSettings, "connectors": runConnectors, "pending": runPending,
-		"revisions": runRevisions, "tables": runTables, "editions": runEditions, "plain": runPlain, "manyfiles": runManyFiles,
+		"revisions": runRevisions, "tables": runTables, "plain": runPlain, "manyfiles": runManyFiles,
 	}
 	if len(os.Args) < 2 || programs[os.Args[1]] == nil {
-		slog.Error("usage: go kinds|settings|connectors|pending|revisions|tables|editions|plain|manyfiles [flags]")
+		slog.Error("usage: go kinds|settings|connectors|pending|revisions|tables|plain|manyfiles [flags]")
 		os.Exit(2)
 	}
 	err := programs[os.Args[1]](context.Background(), os.Args[2:])

@@ -2,6 +2,7 @@
 
 Nothing here is to be changed for a new client."""
 
+import json
 import os
 import sys
 import time
@@ -11,6 +12,7 @@ from typing import Any
 import holdfast as hf
 
 DIRECTORY, DATABASE = sys.argv[1:]
+PROPERTIES = json.loads(os.environ.get("COMPAT_PROPERTIES", "{}"))  # by uid
 
 
 @dataclass
@@ -33,9 +35,9 @@ def table(name: str, **options: Any) -> hf.PostgresSink:
 
 
 env = hf.StreamExecutionEnvironment()
-orders = env.from_source(hf.FileSource(f"{DIRECTORY}/orders", hf.Csv()), Order, uid="orders")
+orders = env.from_source(hf.FileSource(f"{DIRECTORY}/orders", hf.Csv(), properties=PROPERTIES.get("orders")), Order, uid="orders")
 numbered = orders.key_by(lambda order: order.customer).map(number, uid="number")
-numbered.sink_to(table("numbered"), uid="appended")
-numbered.sink_to(table("latest", key=["customer"]), uid="upserted")
-numbered.sink_to(hf.FileSink(f"{DIRECTORY}/numbered", hf.Csv(), rollover="4 s"), uid="files")
+numbered.sink_to(table("numbered", properties=PROPERTIES.get("appended")), uid="appended")
+numbered.sink_to(table("latest", key=["customer"], properties=PROPERTIES.get("upserted")), uid="upserted")
+numbered.sink_to(hf.FileSink(f"{DIRECTORY}/numbered", hf.Csv(), rollover="4 s", properties=PROPERTIES.get("files")), uid="files")
 env.execute("connectors")

@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/holdfast-io/holdfast/proto/resultflow"
-	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // This file describes the graph to package resultflow, whose findings are in Node.Flow.
@@ -44,23 +43,7 @@ func (g *Graph) planFlow(n *Node) {
 }
 
 func (g *Graph) flowSettings() resultflow.Settings {
-	return resultflow.Settings{Withdraws: g.Withdrawals, TimeWaits: g.Holds && !g.Keeps030(), StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag}
-}
-
-// Keeps030 reports whether the job has the behaviour of release 0.3.0.
-func (g *Graph) Keeps030() bool { return g.Edition == traits.Edition030 }
-
-// FollowEdition gives a described graph the behaviour of a release. No attempt may be running.
-func (g *Graph) FollowEdition(edition string) {
-	before := g.flowSettings()
-	g.Edition = edition
-	if g.flowSettings() == before {
-		return
-	}
-	for _, n := range g.Nodes {
-		n.Flow.Plan(g.flowSettings())
-	}
-	g.routeWithdrawals()
+	return resultflow.Settings{Withdraws: g.Withdrawals, TimeWaits: g.Holds, StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag}
 }
 
 // planWithdrawals plans the flow of an operator, and completes the settings that follow from it.

@@ -33,8 +33,6 @@ type Graph struct {
 	// Holds is set if functions wait for final results, and their time for the data. It is false only for a program in the simple mode
 	// whose client is from release 0.3.0 or earlier.
 	Holds bool
-	// Edition names the release whose behaviour the job has, or is empty. Until the cluster has answered, it is the program's setting.
-	Edition string
 	// NeedsWithdrawals is set if the program asks for final results, which a cluster without withdrawals cannot provide.
 	NeedsWithdrawals bool
 

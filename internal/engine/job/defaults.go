@@ -32,7 +32,6 @@ func (e *Environment) readDefaults(r *config.Result) {
 		e.MaxIdleLag = e.defaults.job.Time.MaxIdleLag
 	}
 	e.ExactlyOnce = e.defaults.job.ExactlyOnce
-	e.Edition = e.defaults.job.Defaults
 	e.ErrorSettings = e.defaults.job.RecordErrors
 	e.readCheckpointing()
 	e.Restore = e.defaults.restoreFrom()

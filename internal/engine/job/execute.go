@@ -4,21 +4,18 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/url"
 	"os/signal"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/internal/backoff"
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
-	"github.com/holdfast-io/holdfast/internal/version"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -63,7 +60,6 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 		Spec: spec, SubmissionId: e.SubmissionID, Restore: e.Restore, TakesPartitioner: true, Release: e.submission.release,
 		Fresh: e.submission.fresh, ReplacesGeneration: e.submission.replaces, DroppedStates: e.submission.dropped,
 		OwnParallelism: e.OwnParallelism(), StandsBy: standsBy, DefaultIncremental: !e.IncrementalSet,
-		TakesDefaults: e.takesDefaults(),
 	}
 	for addresses := slot.NewAddresses(e.Addresses); ; {
 		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {
@@ -85,7 +81,6 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	if err := cmp.Or(checkMigrations(spec, taken), checkStrictTime(spec, taken), checkFullJoins(spec, taken), checkWaitingJoins(spec, taken), e.checkWithdrawals(spec, taken)); err != nil {
 		return err
 	}
-	defer e.followEdition(cmp.Or(taken.GetDefaults(), spec.GetDefaults()))()
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
@@ -169,20 +164,11 @@ func (e *Environment) submitTo(ctx context.Context, address string, request *hol
 	defer conn.Close()
 	ctx, cancel := context.WithTimeout(ctx, submitTimeout)
 	defer cancel()
-	ctx = metadata.AppendToOutgoingContext(ctx, version.ClientHeader, e.client())
 	answer, err := holdfastv1.NewJobServiceClient(conn).Submit(ctx, request)
 	if e.onNode != nil {
 		e.onNode.Embedder.Submitted(err)
 	}
 	return answer, err
-}
-
-// client returns the name and the version of the program's client, in the characters that a header may have.
-func (e *Environment) client() string {
-	if e.onNode == nil {
-		return "holdfast-go " + version.Version
-	}
-	return url.PathEscape(e.onNode.ClientName) + " " + url.PathEscape(e.onNode.ClientVersion)
 }
 
 // mayTryAgain reports whether a call may be repeated after this error. Repeating a submission is safe, whether or not the first one

@@ -52,8 +52,6 @@ type NodeOptions struct {
 	OwnParallelism bool
 	// ProcessID applies unless a variable overrides it.
 	ProcessID, ClientName, ClientVersion string
-	// TakesDefaults is described in simple.proto.
-	TakesDefaults bool
 	// Reports is set if records are sampled, by the program or by the node on the program's behalf. Host and PID are described in
 	// simple.proto.
 	Reports bool

@@ -5,7 +5,6 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // retryInput resumes a job that was suspended because of its input, when a program starts. A user who restarts the program has
@@ -14,10 +13,6 @@ import (
 func (r *reporter) retryInput(ctx context.Context) {
 	job, _ := r.describe(ctx, r.addresses.At(0))
 	if !r.worthRetrying(job) {
-		return
-	}
-	if traits.Keeps030(job.GetSpec()) && job.GetReason().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_TOO_MANY_FAILED_RECORDS {
-		r.env.Log.Warn("the job keeps the behaviour of release 0.3.0, so only `holdfast resume` resumes it")
 		return
 	}
 	conn, err := r.env.dial(r.addresses.At(0))

@@ -60,7 +60,7 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 func (e *Environment) SpecWithoutOperators(name string) *holdfastv1.JobSpec {
 	return &holdfastv1.JobSpec{
 		Name: name, Checkpoint: e.Checkpoint, StateBackend: e.stateBackend(), RestartStrategy: e.restartStrategy(),
-		RecordErrorAction: e.RecordErrorAction().Action, StrictTime: e.StrictTime, MaxIdleLagMs: milliseconds(e.MaxIdleLag), Defaults: e.Edition,
+		RecordErrorAction: e.RecordErrorAction().Action, StrictTime: e.StrictTime, MaxIdleLagMs: milliseconds(e.MaxIdleLag),
 	}
 }
 

@@ -101,7 +101,7 @@ func (h *Hold[T]) takeFinalInLane(v T) error {
 }
 
 // isRequested reports whether a provisional value passes at once, because the program has asked for early results or lateness. In strict
-// time nothing else makes a result change. With the behaviour of release 0.3.0, no operator waits.
+// time nothing else makes a result change.
 func (h *Hold[T]) isRequested(s *stamp.Stamp) bool {
 	return h.consumer != anyConsumer && s.Requested || h.consumer.isOperator() && h.op.Runtime.StrictTime() || h.op.Node.Flow.LongestWait == 0
 }
@@ -324,8 +324,8 @@ func (h *Hold[T]) noticeMark(at int64) {
 		return
 	}
 	h.op.Runtime.Notice(h.op.UID, kind, fmt.Sprintf("a result of %s was revised while it waited, so the next function gets only the revision. "+
-		"If the program copies the revision mark into its results and skips marked ones, it loses this result: stop skipping them, "+
-		"ask for the stream with revisions, or set pipeline.defaults to 0.3.0", slot.ShownTime(at)))
+		"If the program copies the revision mark into its results and skips marked ones, it loses this result: stop skipping them, or "+
+		"ask for the stream with revisions", slot.ShownTime(at)))
 }
 
 func (h *Hold[T]) noticeChange(at int64) {

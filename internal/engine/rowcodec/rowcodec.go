@@ -40,7 +40,7 @@ func decodeInto[T any](row []byte, v *T, floats bool) (err error) {
 	if watching {
 		r.watch(row)
 	}
-	if readsAs030() || !r.spellings.hasOther(row) {
+	if !r.spellings.hasOther(row) {
 		if *v, err = decodeAny[T](r, row, floats); err == nil {
 			return nil
 		}
@@ -54,7 +54,7 @@ func decodeInto[T any](row []byte, v *T, floats bool) (err error) {
 func decodeAny[T any](r *reader, row []byte, floats bool) (T, error) {
 	if _, untyped := any((*T)(nil)).(*map[string]any); (floats || !untyped) && !r.sqlNull {
 		v, err := jsoncodec.Decode[T](row)
-		if err == nil && (!r.untyped || readsAs030() || !hasLongDigits(row)) {
+		if err == nil && (!r.untyped || !hasLongDigits(row)) {
 			return v, nil
 		}
 		floats = floats || err == nil

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
@@ -73,7 +72,7 @@ func (s *shape) find(name []byte) (index int, exact bool) {
 	if i, ok := s.indexes[string(name)]; ok {
 		return i, true
 	}
-	if i, ok := s.folded[rows.Fold(string(name))]; ok && (!readsAs030() || strings.EqualFold(string(name), s.columns[i].Name)) {
+	if i, ok := s.folded[rows.Fold(string(name))]; ok {
 		return i, false
 	}
 	return -1, false

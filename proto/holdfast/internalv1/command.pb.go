@@ -2508,7 +2508,7 @@ type Assign struct {
 	JobId   string                 `protobuf:"bytes,1,opt,name=job_id,json=jobId,proto3" json:"job_id,omitempty"`
 	Targets []*AssignTarget        `protobuf:"bytes,2,rep,name=targets,proto3" json:"targets,omitempty"`
 	TimeMs  int64                  `protobuf:"varint,3,opt,name=time_ms,json=timeMs,proto3" json:"time_ms,omitempty"`
-	// The edition of defaults for the job's sources and sinks that name none. From cluster version 12 on.
+	// The edition of defaults for the job's sources and sinks that name none. Only in cluster versions 12 to 14.
 	Defaults string `protobuf:"bytes,4,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	// The edition of the job itself, if it names none. With this field, `targets` is empty. From cluster version 13 on.
 	JobDefaults   string `protobuf:"bytes,5,opt,name=job_defaults,json=jobDefaults,proto3" json:"job_defaults,omitempty"`

@@ -1391,9 +1391,10 @@ type JobSpec struct {
 	// How long a silent split holds back data time while other splits deliver records. 0 means 5 minutes. Clusters before
 	// version 8 omit this field.
 	MaxIdleLagMs uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
-	// The release whose behaviour the job has: 0.3.0 or 0.4.0 (docs/guides/upgrades.md). If the program names none, the cluster chooses.
-	// Clusters before version 13 drop it.
-	Defaults      string `protobuf:"bytes,9,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	// Up to cluster version 14, the release whose behaviour the job had. A submission may name 0.4.0, which has no effect.
+	Defaults string `protobuf:"bytes,9,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	// Set to 0.3.0 by the cluster if the job had the behaviour of that release until cluster version 15.
+	MigratedFrom  string `protobuf:"bytes,10,opt,name=migrated_from,json=migratedFrom,proto3" json:"migrated_from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1491,6 +1492,13 @@ func (x *JobSpec) GetDefaults() string {
 	return ""
 }
 
+func (x *JobSpec) GetMigratedFrom() string {
+	if x != nil {
+		return x.MigratedFrom
+	}
+	return ""
+}
+
 // Operator is one node of the job graph.
 type Operator struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1536,9 +1544,12 @@ type Operator struct {
 	// (docs/internals/protocol.md, 16.12). Clusters before version 12 drop it.
 	Hold *Hold `protobuf:"bytes,73,opt,name=hold,proto3" json:"hold,omitempty"`
 	// Set for each operator of a SQL job, or of a program's query. Only the nodes set it. From cluster version 12 on.
-	Sql           *SqlOperator `protobuf:"bytes,74,opt,name=sql,proto3" json:"sql,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Sql *SqlOperator `protobuf:"bytes,74,opt,name=sql,proto3" json:"sql,omitempty"`
+	// The properties of the source or sink that the cluster has written in place of an earlier release's defaults. A job
+	// that continues from this one must set them. From cluster version 15 on.
+	MigratedProperties []string `protobuf:"bytes,75,rep,name=migrated_properties,json=migratedProperties,proto3" json:"migrated_properties,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Operator) Reset() {
@@ -1700,6 +1711,13 @@ func (x *Operator) GetHold() *Hold {
 func (x *Operator) GetSql() *SqlOperator {
 	if x != nil {
 		return x.Sql
+	}
+	return nil
+}
+
+func (x *Operator) GetMigratedProperties() []string {
+	if x != nil {
+		return x.MigratedProperties
 	}
 	return nil
 }
@@ -4374,7 +4392,7 @@ type SubmitRequest struct {
 	// CheckpointConfig.incremental. A release that the job already knows keeps its setting. Any other release is
 	// incremental if its state is on hosts and it has a checkpoint directory.
 	DefaultIncremental bool `protobuf:"varint,40,opt,name=default_incremental,json=defaultIncremental,proto3" json:"default_incremental,omitempty"`
-	// Set if the client behaves as the release that SubmitResponse.spec names in `defaults`.
+	// Only nodes of release 0.6.0 read this field. Leave it unset.
 	TakesDefaults bool `protobuf:"varint,41,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11505,7 +11523,7 @@ var File_holdfast_v1_job_proto protoreflect.FileDescriptor
 
 const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\n" +
-	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/probe.proto\x1a\x17holdfast/v1/quota.proto\"\xce\x03\n" +
+	"\x15holdfast/v1/job.proto\x12\vholdfast.v1\x1a\x17holdfast/v1/error.proto\x1a\x17holdfast/v1/probe.proto\x1a\x17holdfast/v1/quota.proto\"\xf3\x03\n" +
 	"\aJobSpec\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x123\n" +
 	"\toperators\x18\x02 \x03(\v2\x15.holdfast.v1.OperatorR\toperators\x12=\n" +
@@ -11518,7 +11536,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\vstrict_time\x18\a \x01(\bR\n" +
 	"strictTime\x12%\n" +
 	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\x12\x1a\n" +
-	"\bdefaults\x18\t \x01(\tR\bdefaults\"\xb0\a\n" +
+	"\bdefaults\x18\t \x01(\tR\bdefaults\x12#\n" +
+	"\rmigrated_from\x18\n" +
+	" \x01(\tR\fmigratedFrom\"\xe1\a\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -11542,7 +11562,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\bbuilt_in\x18G \x01(\v2\x14.holdfast.v1.BuiltInR\abuiltIn\x12<\n" +
 	"\aschemas\x18H \x03(\v2\".holdfast.v1.Operator.SchemasEntryR\aschemas\x12%\n" +
 	"\x04hold\x18I \x01(\v2\x11.holdfast.v1.HoldR\x04hold\x12*\n" +
-	"\x03sql\x18J \x01(\v2\x18.holdfast.v1.SqlOperatorR\x03sql\x1a:\n" +
+	"\x03sql\x18J \x01(\v2\x18.holdfast.v1.SqlOperatorR\x03sql\x12/\n" +
+	"\x13migrated_properties\x18K \x03(\tR\x12migratedProperties\x1a:\n" +
 	"\fSchemasEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x01\n" +

@@ -97,7 +97,7 @@ type CheckpointMetadata struct {
 	InFlight []*Content `protobuf:"bytes,11,rep,name=in_flight,json=inFlight,proto3" json:"in_flight,omitempty"`
 	// The job's readings up to this checkpoint.
 	Readings []*Reading `protobuf:"bytes,140,rep,name=readings,proto3" json:"readings,omitempty"`
-	// As in JobSpec. Releases up to 0.4.0 wrote none.
+	// As in JobSpec. Only cluster versions 13 and 14 wrote it.
 	Defaults      string `protobuf:"bytes,141,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -1531,7 +1531,7 @@ type Plan struct {
 	// Keyed functions, asynchronous calls and count windows get each result once, and the time of functions waits after a hold
 	// (S31). It needs `withdrawals`. Without this, the job keeps the rules of release 0.3.0.
 	Holds bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
-	// The client follows Open.defaults, so the job may keep the behaviour of an earlier release.
+	// Only nodes of release 0.6.0 read this field. Leave it unset.
 	TakesDefaults bool `protobuf:"varint,22,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4537,7 +4537,7 @@ type Open struct {
 	SourceValues bool `protobuf:"varint,10,opt,name=source_values,json=sourceValues,proto3" json:"source_values,omitempty"`
 	// The program may use Changes.prefix_lengths (S34).
 	Prefixes bool `protobuf:"varint,11,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
-	// The release whose behaviour the job has, such as "0.3.0" (docs/guides/upgrades.md). Nodes up to release 0.4.0 send none.
+	// Only nodes of release 0.6.0 set this field. Ignore it.
 	Defaults      string `protobuf:"bytes,12,opt,name=defaults,proto3" json:"defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -26,7 +26,7 @@ type Settings struct {
 	FileSize    flinkunits.Size `key:"sink.rolling-policy.file-size" default:"128 mb" min:"1 kb" max:"64 gb" doc:"Rows are written once they make about this many bytes of files."`
 	Rollover    time.Duration   `key:"sink.rolling-policy.rollover-interval" default:"5 min" doc:"Rows are written at the latest this long after their checkpoint."`
 	EmptyText   string          `key:"sink.partition.empty-text" default:"null" choices:"null,empty" doc:"Whether empty text goes to the partition of nulls, __HIVE_DEFAULT_PARTITION__, or to a directory named COLUMN=."`
-	Values      string          `key:"sink.partition.values" default:"typed" choices:"typed,written" doc:"Whether a directory has a value in the form of its column's declared type, such as 1.50, or as the program wrote it. A job with pipeline.defaults=0.3.0 gets written."`
+	Values      string          `key:"sink.partition.values" default:"typed" choices:"typed,written" doc:"Whether a directory has a value in the form of its column's declared type, such as 1.50, or as the program wrote it."`
 	rows.Settings
 }
 

@@ -355,7 +355,7 @@ def _follow(task: Task, node: Node, given: Input, behind: Stage | None, slot: in
         if isinstance(stage, LaneStage):
             stage.lane = lane_after(task, behind)
         stage.operator.keys.declare(node.key_class())
-        stage.operator.keys.adapt_to(node.flow.definition, node.flow.keeps_030)
+        stage.operator.keys.adapt_to(node.flow.definition)
         if behind is not None:
             behind.publishes()
             if stage.is_outlet():

@@ -50,7 +50,7 @@ class Operator:
         self.accumulator_type: Any = None  # of a window, if the program declares it
         self.operator_states: list[tuple[job.OperatorStateDescriptor, Any]] = []
         self.keys = Keys(task.key_types.get(uid, "") if task else "")
-        self.keys.adapt_to(self.flow.definition, self.flow.keeps_030)
+        self.keys.adapt_to(self.flow.definition)
         self.key: Any = None  # the key of the current record, in the working copy's form
         self.keyless = False  # the current value has no key, although another input is keyed
         self.tables: list[Table] = []
@@ -80,7 +80,7 @@ class Operator:
             self.states.append(job.StateDescriptor(name=DATA_TIME, kind=job.STATE_KIND_TIMERS, type="bytes"))
             if self.running:
                 self.time.attach_builtin(function, self.task.state_ids.get((self.uid, DATA_TIME)))
-        elif self.running and self.flow.time_wait and not self.flow.keeps_030:
+        elif self.running and self.flow.time_wait:
             self.task.time.wait_for_data(self)
         self.opened = True
 

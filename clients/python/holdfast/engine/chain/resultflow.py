@@ -23,7 +23,6 @@ class Flow:
     hold: job.Hold | None = None  # of `final()` or an implicit hold
     longest_wait: int = 0  # how long a hold keeps a value at most, in ms
     time_wait: int = 0  # how long the watermark of a function waits for the data at most, in ms; 0 unless a hold is upstream
-    keeps_030: bool = False  # as in release 0.3.0, neither operators nor time wait, and None matches None in a composite key
     opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional

@@ -106,6 +106,8 @@ class Key:
         for spellings in words:
             if wanted.lower() in map(str.lower, spellings):
                 return spellings[0]
+        if instead := self._tags.get("instead"):
+            raise ValueError(f'"{text}" is not supported: {instead}')
         names, form = [spellings[0] for spellings in words], ""
         if open_ := self._tags.get("open"):
             if re.fullmatch(r"[a-z][a-z0-9_-]{0,31}", wanted):

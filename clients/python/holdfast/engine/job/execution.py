@@ -29,7 +29,6 @@ from holdfast.engine.probe.functiontimes import SAMPLE_EVERY, sample
 from holdfast.engine.probe.loglines import LogLines, PrintableFormatter
 from holdfast.engine.probe.pulse import Pulse
 from holdfast.engine.probe.readiness import Probe, Readiness
-from holdfast.engine.rowcodec.edition import RELEASE_030
 from holdfast.engine.slot.attempt import Program
 from holdfast.engine.slot.slot import Config, Slot
 from holdfast.engine.transport.nodes import Nodes
@@ -52,7 +51,6 @@ from .latch import Latch
 from .signals import Signals
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
-CLIENT_HEADER = ("holdfast-client", f"holdfast-python {__version__}")  # a new job gets the defaults of this release
 RESUME = "/holdfast.v1.JobService/Resume"
 SUBMIT_TIMEOUT, SILENCE = 10.0, 1.5  # seconds until a call times out, and seconds until the silence is logged
 POLL = 0.1  # s
@@ -251,10 +249,7 @@ class Execution:
             suspended = described.summary.status == job.JOB_STATUS_SUSPENDED
             if not suspended or described.reason.reason != errors.ERROR_REASON_TOO_MANY_FAILED_RECORDS:
                 return
-            if described.spec.defaults == RELEASE_030:
-                log.warning("the job keeps the behaviour of release 0.3.0, so only `holdfast resume` resumes it")
-            else:
-                self._ask(channel, address, RESUME, job.ResumeRequest(job=job_id), job.ResumeResponse)
+            self._ask(channel, address, RESUME, job.ResumeRequest(job=job_id), job.ResumeResponse)
         except grpc.RpcError as error:
             if suspended:
                 log.warning("the suspended job could not be resumed: %s", Details(error).message)
@@ -276,7 +271,7 @@ class Execution:
     def _ask(self, channel: grpc.Channel, address: str, method: str, request: Any, answer: Any) -> Any:
         """Makes one call, which ends immediately if the program is stopped."""
         ask: Any = channel.unary_unary(method, type(request).SerializeToString, answer.FromString)
-        call = ask.future(request, timeout=SUBMIT_TIMEOUT, metadata=[CLIENT_HEADER])
+        call = ask.future(request, timeout=SUBMIT_TIMEOUT)
         answered, began = threading.Event(), time.monotonic()
         call.add_done_callback(lambda _: answered.set())
         while not answered.wait(POLL):

@@ -80,15 +80,12 @@ class Hold(TimedOperator):
         label, time = self._label(), self._task.timestamp() or 0
         if label is None or label.stamp is None:
             self._add_final(value, time)
-        elif self.is_implicit and label.stamp.requested or self._feeds_operator and self._operators_never_wait():
+        elif self.is_implicit and label.stamp.requested or self._feeds_operator and self._task.strict:
             self._pass_at_once(value, time)
         else:
             if not self.in_order:
                 self._use_key(self._lane() if self._lane else label.stamp.origin[:1])
             self._add_provisional(value, time, label)
-
-    def _operators_never_wait(self) -> bool:
-        return self._task.strict or self._operator.flow.keeps_030
 
     def _add_final(self, value: Any, time: int) -> None:
         """Passes a final value on, unless it would overtake a held value of its key."""
@@ -221,7 +218,7 @@ class Hold(TimedOperator):
             self._tally.notice("revision-mark", (
                 f"a result of {moment(time)} was revised while it waited, so the next function gets only the revision. If the "
                 "program copies is_revision into its results and skips marked ones, it loses this result: stop skipping them, "
-                "call with_revisions() on the stream, or set pipeline.defaults to 0.3.0"
+                "or call with_revisions() on the stream"
             ))
 
     def _notice_change(self, time: int) -> None:

@@ -18,7 +18,6 @@ from msgspec import Raw
 from holdfast.engine.statecodec.typewalk import parts
 
 from .columns import Column, columns_of
-from .edition import takes_exact_names
 from .names import alike, fold
 from .rowforms import INTEGER_DIGITS, branches_of
 
@@ -119,7 +118,7 @@ class Fields(Part):
 
     def respelled(self, found: dict[str, Raw]) -> dict[str, Raw]:
         """Returns the members of an object by the names of their fields. An exact name wins over other spellings."""
-        if found.keys() <= self.parts.keys() or takes_exact_names():
+        if found.keys() <= self.parts.keys():
             return found
         named = {}
         for name, raw in found.items():
@@ -215,8 +214,6 @@ class RowShape:
 
     def may_be_respelled(self, rows: Iterable[Any]) -> bool:
         """Reports whether some row may have another spelling of a field that msgspec would give its default. No row is parsed."""
-        if takes_exact_names():
-            return False
         if not self._labels or self._has_wide_names:
             return self._has_wide_names
         text = b"".join(rows)

@@ -20,14 +20,13 @@ class CompositeKeys:
     def __init__(self) -> None:
         self._previous: list[type] = []  # the types of the parts of the last key
         self._warned = False
-        self.null_parts_match = False  # as in release 0.3.0
 
     def can_match(self, key: object) -> bool:
         """Reports whether a key can have partners. As in SQL, it cannot if one of its parts is None."""
         types = _part_types(key)
         if types != self._previous:
             if NoneType in types:
-                return self.null_parts_match
+                return False
             self._compare_numbers(types)
             self._previous = types
         return True

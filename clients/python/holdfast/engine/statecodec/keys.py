@@ -202,10 +202,9 @@ class Keys:
         self._declared: Any = None
         self._named: set[type] = set()  # subclasses of the type that are declared or already logged
 
-    def adapt_to(self, definition: job.OperatorDefinition | None, null_parts_match: bool = False) -> None:
+    def adapt_to(self, definition: job.OperatorDefinition | None) -> None:
         """Applies the rules of the operator that gets the keys. Windows and joins take None."""
         self.nullable = definition is not None
-        self._composites.null_parts_match = null_parts_match
         self._of_join = definition is not None and definition.kind not in (job.OPERATOR_KIND_WINDOW, job.OPERATOR_KIND_BUILT_IN)
 
     def matches_nothing(self, held: object) -> bool:

@@ -27,7 +27,7 @@ import java.util.*;
 
 /** Collects the streams and settings of a job, and runs it. One thread builds a job; any thread may call {@link #stop}. */
 public final class StreamExecutionEnvironment {
-    final Plan.Builder plan = Plan.newBuilder().setWithdrawals(true).setHolds(true).setTakesDefaults(true);
+    final Plan.Builder plan = Plan.newBuilder().setWithdrawals(true).setHolds(true);
     private final ExecutionConfig config =
             new ExecutionConfig(on -> set("pipeline.object-reuse", on.toString()), () -> currentModes().objectReuse());
     Graph graph = new Graph(this::currentModes, config);
@@ -80,14 +80,6 @@ public final class StreamExecutionEnvironment {
      */
     public StreamExecutionEnvironment enableStrictTime() {
         return set("pipeline.strict-time", "true");
-    }
-
-    /**
-     * Gives the job the behaviour of a release, "0.3.0" or "0.4.0" ({@code pipeline.defaults}). Without it, a job keeps the behaviour
-     * that it began with, and a new job gets that of 0.4.0. docs/guides/upgrades.md lists the differences.
-     */
-    public StreamExecutionEnvironment setDefaults(String release) {
-        return set("pipeline.defaults", release);
     }
 
     /** Returns the settings for object reuse and the global job parameters. */

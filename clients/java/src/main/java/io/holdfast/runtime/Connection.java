@@ -226,7 +226,6 @@ final class Connection extends ClientCall.Listener<RunResponse> {
     }
 
     private Task newTask(Call first, References references) {
-        Edition.note(session.graph, first.getOpen());
         return new Task(session.graph.head(first.getStep()), first.getOpen(), references, a -> send(RunRequest.newBuilder().setAnswer(a)));
     }
 

@@ -56,7 +56,7 @@ final class FieldNames {
     /** Returns the field that a name stands for, or null. */
     String fieldOf(String name) {
         String field = exact.get(name);
-        return field != null || Edition.readsAs030() ? field : folded.get(fold(name));
+        return field != null ? field : folded.get(fold(name));
     }
 
     boolean lacksFields() {

@@ -52,8 +52,7 @@ final class LocalFunction implements LocalRunner.LocalStep {
     }
 
     private void open(Open.Builder open) throws Exception {
-        task = new Task(node, open.setParallelism(1).setDefaults(runner.edition).build(), new References(),
-                part -> answer.mergeFrom(part));
+        task = new Task(node, open.setParallelism(1).build(), new References(), part -> answer.mergeFrom(part));
         call(Call.newBuilder().setKind(CallKind.CALL_KIND_OPEN).setWatermark(runner.watermarks[timeOf]));
     }
 

@@ -25,13 +25,11 @@ final class LocalLags {
     private final boolean[] provisional;
     private final List<Step> steps;
     private final boolean strict;
-    private final boolean keeps030;
     private final long maxIdleLag;
 
     LocalLags(List<Step> steps, boolean strict, Map<String, String> settings) {
         this.steps = steps;
         this.strict = strict;
-        keeps030 = Edition.RELEASE_030.equals(settings.get(Edition.SETTING));
         Matcher lag = Pattern.compile("(\\d+)\\s*(ms|milli|[smhd]|$)").matcher(settings.getOrDefault("pipeline.max-idle-lag", ""));
         maxIdleLag = lag.find() ? Long.parseLong(lag.group(1)) * UNITS.getOrDefault(lag.group(2), 1L) : 5 * UNITS.get("m");
         timeWaits = new long[steps.size()];
@@ -46,7 +44,7 @@ final class LocalLags {
                 int from = input.getStep();
                 if (step.getJoin().getKind() != JoinKind.JOIN_KIND_TABLE || input.getArgument() == 0) {
                     ofInputs[i] = Math.max(ofInputs[i], ofInputs[from] + ofResults[from]);
-                    timeWaits[i] = keeps030 ? 0 : Math.max(timeWaits[i], Math.max(timeWaits[from], longestWait(step, input)));
+                    timeWaits[i] = Math.max(timeWaits[i], Math.max(timeWaits[from], longestWait(step, input)));
                     takes |= isProvisional(input);
                 }
             }
@@ -66,7 +64,7 @@ final class LocalLags {
         }
         boolean keyed = step.hasFunction() && step.getInputsList().stream().anyMatch(in -> !in.getKeyType().isEmpty());
         boolean irreversible = keyed || step.getFunction().getCapacity() > 0 || step.getWindow().getAssigner().getCount() > 0;
-        return irreversible && isProvisional(input) && !input.getRevisions() && !strict && !keeps030 ? maxIdleLag : 0;
+        return irreversible && isProvisional(input) && !input.getRevisions() && !strict ? maxIdleLag : 0;
     }
 
     private void plan(int index, Step step, boolean takes) {

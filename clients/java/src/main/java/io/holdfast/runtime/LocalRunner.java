@@ -47,7 +47,6 @@ public final class LocalRunner {
     final Graph graph;
     final List<Step> steps;
     final boolean strict;
-    final String edition;
     /** The watermark of each step. Time advances in one step at a time. */
     final long[] watermarks;
     final long[] dataTimes;
@@ -77,7 +76,6 @@ public final class LocalRunner {
         strict = graph.modes.strictTime();
         watermarks = steps.stream().mapToLong(any -> Long.MIN_VALUE).toArray();
         dataTimes = watermarks.clone();
-        edition = settings.getOrDefault(Edition.SETTING, "");
         lags = new LocalLags(steps, strict, settings);
         for (int i = 0; i < steps.size(); i++) {
             switch (steps.get(i).getKindCase()) {

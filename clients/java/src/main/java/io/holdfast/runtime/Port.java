@@ -111,7 +111,7 @@ final class Port {
         if (keyBytes == JoinKeys.NULL && !side.outer()) {
             return LEFT_OUT;
         }
-        if (value == null && side != null && !side.table() && !Edition.keeps030(task.open)) {
+        if (value == null && side != null && !side.table()) {
             throw new NullPointerException("a value of a join is null, which stands for a missing match. Filter such values out");
         }
         long size = (kept ? task.batch.values.length(task.batch.index) : Task.size(bytes)) + Task.size(keyBytes);
@@ -154,9 +154,9 @@ final class Port {
         return bytes;
     }
 
-    /** Returns the bytes of a key for a join. With Flink's semantics, and in release 0.3.0, null parts are equal to each other. */
+    /** Returns the bytes of a key for a join. With Flink's semantics, null parts are equal to each other. */
     private byte[] encodeJoinKey(Object key) throws Exception {
-        if (key == null || JoinKeys.hasNull(key) && !task.stages.get(0).modes().flink() && !Edition.keeps030(task.open)) {
+        if (key == null || JoinKeys.hasNull(key) && !task.stages.get(0).modes().flink()) {
             return JoinKeys.NULL;
         }
         if (!numbersCompared) {

@@ -115,7 +115,7 @@ public final class RowShape {
 
     /** Reports whether a row may have another spelling of a field's name. */
     public boolean mayBeRespelled(byte[] data, int at, int length) {
-        return spellings.hasOther(data, at, length) && !Edition.readsAs030();
+        return spellings.hasOther(data, at, length);
     }
 
     /** Reads a row with a decoder. The row is rewritten only if it has other names, or if the decoder refuses it. */

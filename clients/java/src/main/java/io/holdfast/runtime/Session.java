@@ -72,7 +72,6 @@ public final class Session {
             return rounds(plan);
         } finally {
             pulse.close();
-            Edition.forget(graph);
             deliveries.forEach(Delivery::close);
             showReady(false);
             if (probe != null) {

@@ -5,7 +5,6 @@ import com.fasterxml.jackson.databind.deser.BeanDeserializerModifier;
 import com.fasterxml.jackson.databind.deser.std.DelegatingDeserializer;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.util.ClassUtil;
-import io.holdfast.runtime.Edition;
 import io.holdfast.runtime.Original;
 import io.holdfast.runtime.RowShape;
 import java.io.IOException;
@@ -44,13 +43,11 @@ final class SourceJson {
 
     private final QuickJson quick;
     private final ObjectReader reader;
-    private final ObjectReader withNullAsZero;
     private final RowShape shape;
 
     SourceJson(JavaType type) {
         quick = new QuickJson(type);
         reader = STRICT.readerFor(type);
-        withNullAsZero = reader.without(DeserializationFeature.FAIL_ON_NULL_FOR_PRIMITIVES);
         shape = new RowShape(type);
     }
 
@@ -60,7 +57,7 @@ final class SourceJson {
 
     private Object readExact(byte[] data, int at, int length) throws IOException {
         Object value = quick.read(data, at, length);
-        return value != null ? value : (Edition.readsAs030() ? withNullAsZero : reader).readValue(data, at, length);
+        return value != null ? value : reader.readValue(data, at, length);
     }
 
     /** Reads a value and notes its content, or returns null if {@link #read} must read it. */
