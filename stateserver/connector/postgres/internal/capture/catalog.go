@@ -83,7 +83,8 @@ type Part struct {
 	Link string
 	// Attachments lists the transactions that have attached the partition and the partitions above it.
 	Attachments []XID
-	// Announced is set if no row can have entered the part unseen: it was created as a partition, or it is empty.
+	// Announced is set if no row can have entered the part unseen: it was created as a partition, or it is empty. For a part that
+	// the reader already knows, only the first counts.
 	Announced bool
 	// Identity is pg_class.relreplident. Indexed names the columns of the index that is the replica identity, if there is one.
 	Identity string
@@ -105,10 +106,10 @@ const ownerColumns = `CASE WHEN pg_has_role(c.relowner, 'USAGE') AND NOT pg_has_
 		AND NOT (c.relrowsecurity AND c.relforcerowsecurity)
 		AND (current_setting('is_superuser')::bool OR has_database_privilege(c.relowner, current_database(), 'TEMPORARY')) AS ownerreads`
 
-// TableQuery describes a table. A partition was created as one if some column's entry dates from the command that made the system
+// tableQuery describes a table. A partition was created as one if some column's entry dates from the command that made the system
 // columns, because ATTACH PARTITION updates the entries of all other columns. Types with an OID below 16384 are built in. Without a
-// relation, pg_get_expr takes no lock.
-var TableQuery = `WITH RECURSIVE root AS (SELECT coalesce(to_regclass($1), to_regclass($2), to_regclass($3))::oid AS oid),
+// relation, pg_get_expr takes no lock. pg_relation_size does, so it skips the partitions whose links $4 has.
+var tableQuery = `WITH RECURSIVE root AS (SELECT coalesce(to_regclass($1), to_regclass($2), to_regclass($3))::oid AS oid),
 tree (oid, parent, depth, link, attachments, born) AS (
 	SELECT oid, 0::oid, 0, '', '{}'::int8[], true FROM root
 	UNION ALL
@@ -147,7 +148,7 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 		FROM pg_attribute a WHERE attrelid = c.oid AND attnum > 0 AND NOT attisdropped ORDER BY attnum) AS columns,
 	ARRAY(SELECT json_build_object('oid', p.oid::int8, 'name', format('%s.%I', p.relnamespace::regnamespace, p.relname),
 			'file', p.relfilenode::int8, 'link', link, 'attachments', attachments,
-			'announced', CASE WHEN born THEN true ELSE pg_relation_size(p.oid) = 0 END,
+			'announced', CASE WHEN born THEN true WHEN $4::jsonb ->> p.oid::text = link THEN false ELSE pg_relation_size(p.oid) = 0 END,
 			'parent', parent::int8, 'bound', pg_get_expr(p.relpartbound, 0), 'dividedby', (
 				SELECT attname FROM pg_partitioned_table JOIN pg_attribute ON attrelid = partrelid AND attnum = partattrs[0]
 				WHERE partrelid = p.oid AND partnatts = 1 AND (SELECT opcdefault FROM pg_opclass WHERE oid = partclass[0])
@@ -164,6 +165,23 @@ SELECT c.oid::int8 AS oid, format('%I.%I', n.nspname, c.relname) AS name, c.relk
 		FROM pg_type t JOIN pg_attribute a ON a.attrelid = typrelid WHERE t.oid = type AND a.attnum > 0 HAVING count(*) > 0) m (id, version)) AS types
 FROM root JOIN pg_class c ON c.oid = root.oid JOIN pg_namespace n ON n.oid = c.relnamespace
 LEFT JOIN pg_index k ON k.indrelid = c.oid AND k.indisprimary`
+
+// ReadTable reads the first table that one of three names finds, in SQL's notation. It returns ErrNoRow if there is none.
+func (s *Session) ReadTable(ctx context.Context, to *Table, names ...string) error {
+	return s.Get(ctx, to, tableQuery, append(names, pgquery.JSON(s.knownLinks))...)
+}
+
+// describeTables describes the reader's tables. It does not wait for a lock on a partition that the reader already knows.
+func (r *Reader) describeTables(ctx context.Context) ([]*Table, error) {
+	r.DB.knownLinks = map[uint32]string{}
+	defer func() { r.DB.knownLinks = nil }()
+	for _, s := range r.shapes {
+		for oid, mark := range s.Parts {
+			r.DB.knownLinks[oid] = mark.Link
+		}
+	}
+	return r.describeAll(ctx, r.DB)
+}
 
 // Logs reports whether updates and deletes come with the former values of the given columns.
 func (p Part) Logs(columns []string) bool {

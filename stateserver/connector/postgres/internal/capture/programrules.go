@@ -65,7 +65,7 @@ func (programRules) QueryRows(ctx context.Context, db *Session, _ *Table, q RowQ
 // Describe reads a table from the catalog, and checks that the source can read the table.
 func (c programRules) Describe(ctx context.Context, db *Session, name string) (*Table, error) {
 	var t Table
-	err := db.Get(ctx, &t, TableQuery, postgres.TableNames(name)...)
+	err := db.ReadTable(ctx, &t, postgres.TableNames(name)...)
 	switch {
 	case errors.Is(err, ErrNoRow):
 		return nil, &Obstacle{cause: source.ErrSourceNotFound, text: fmt.Sprintf("%s has no table %q; create it, or correct the name. If a table that the job "+

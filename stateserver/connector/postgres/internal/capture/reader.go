@@ -293,7 +293,7 @@ func (r *Reader) caughtUp() {
 
 // CheckCatalog suspends the job if the catalog shows changes that the slot does not deliver.
 func (r *Reader) CheckCatalog(ctx context.Context) error {
-	tables, err := r.describeAll(ctx, r.DB)
+	tables, err := r.describeTables(ctx)
 	if err != nil {
 		return err
 	}

@@ -28,7 +28,11 @@ var textForms = map[string]string{
 }
 
 // Session is a connection for queries.
-type Session struct{ Conn *pgconn.PgConn }
+type Session struct {
+	Conn *pgconn.PgConn
+	// knownLinks has the links of the partitions that ReadTable need not examine, by their OIDs.
+	knownLinks map[uint32]string
+}
 
 // Connect opens a connection with the settings that all connections of the source share. `configure` may change them.
 func (c *Config) Connect(ctx context.Context, configure func(*pgconn.Config)) (*pgconn.PgConn, error) {

@@ -54,7 +54,7 @@ func (r *Reader) connect(ctx context.Context) (err error) {
 	if f.server, err = r.CheckServer(ctx, r.DB); err != nil {
 		return err
 	}
-	if f.tables, err = r.describeAll(ctx, r.DB); err != nil {
+	if f.tables, err = r.describeTables(ctx); err != nil {
 		return err
 	}
 	if err = r.consumer.CheckDefinitions(ctx, f.tables); err != nil {

@@ -65,7 +65,7 @@ func (p *planned) keyNames() []string { return lists.Map(p.key(), (*planv1.Colum
 func describeExactly(ctx context.Context, db *capture.Session, name string) (*table, []postgres.PlanColumn, error) {
 	t := &table{Table: &capture.Table{}, labels: map[string][]string{}}
 	t.Extra = t
-	if err := db.Get(ctx, t.Table, capture.TableQuery, name, name, name); err != nil {
+	if err := db.ReadTable(ctx, t.Table, name, name, name); err != nil {
 		return nil, nil, err
 	}
 	for i := range t.Parts {
