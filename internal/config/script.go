@@ -43,4 +43,8 @@ var ScriptKeys = []*Key{
 		Name: "holdfast.subscribers", Type: "text", Derived: "none",
 		About: "`ready` confirms that [the database's subscribers](sql-views.md#subscribers) have the job's tables.",
 	},
+	{
+		Name: "holdfast.dumps", Type: "text", Derived: "none",
+		About: "`ready` accepts that a role [can no longer dump](sql-views.md#dumps) the whole database.",
+	},
 }

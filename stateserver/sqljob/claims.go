@@ -13,7 +13,7 @@ func (x *submission) beginClaims(ctx context.Context, next *stored, continued bo
 	for _, gate := range next.operators(writesDatabase) {
 		registry, err := x.registry(ctx, next, gate)
 		if err == nil {
-			if err := x.spareSubscribers(ctx, registry, next, gate); err != nil {
+			if err := x.spareNeighbours(ctx, registry, next, gate); err != nil {
 				return nil, err
 			}
 			err = registry.BeginClaim(ctx, x.before == nil && !continued)

@@ -46,7 +46,7 @@ var defaultSettings = map[string]string{
 // ownKeys has the settings that programs do not have. The planner has checked the mode and the time to live.
 var ownKeys = []string{
 	maxPairsKey, independentKey, delegateTimeoutKey, shareKey, intervalKey, timeoutKey, keepHistoryKey, formsKey, letterPathKey,
-	bind.ModeSetting, bind.TimeToLiveSetting, postgres.Confirmation,
+	bind.ModeSetting, bind.TimeToLiveSetting, postgres.Confirmation, postgres.DumpsConfirmation,
 }
 
 // jobSettings are the settings of a job.

@@ -34,8 +34,8 @@ type submission struct {
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
 	forms            formsChoice
-	// `confirms` is set if the user has confirmed that the subscribers are ready.
-	confirms bool
+	// `confirms` is set if the user has confirmed that the subscribers are ready, and confirmsDumps likewise for the dumps.
+	confirms, confirmsDumps bool
 	// keepsModes is set while views are planned by the rules of release 0.5.0.
 	keepsModes bool
 	// `grafts` is set if the new plan continues a part of the current one. `added` then has the plan of each new view of a script.
@@ -82,7 +82,8 @@ func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlReques
 		node: node, response: &holdfastv1.SubmitSqlResponse{Name: name}, catalog: &jobCatalog{table: node.Connectors(), job: name},
 		registries: map[*planv1.Operator]*postgres.Registry{},
 	}
-	x.request, x.confirms = takeConfirmation(r)
+	x.request, x.confirms = takeConfirmation(r, postgres.Confirmation)
+	x.request, x.confirmsDumps = takeConfirmation(x.request, postgres.DumpsConfirmation)
 	if x.current, err = node.Planned().Describe(ctx, name); err != nil {
 		return nil, err
 	}
@@ -174,6 +175,7 @@ func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, err
 	}
 	delete(script.Settings, formsKey)
 	delete(script.Settings, postgres.Confirmation)
+	delete(script.Settings, postgres.DumpsConfirmation)
 	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: x.definitionsOf(x.request.GetText(), script.Plan)}
 	s := &stored{plan: script.Plan, script: kept}
 	given, err := readSettings(script.Settings, x.request.GetSettings())

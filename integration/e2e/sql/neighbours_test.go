@@ -101,6 +101,46 @@ func TestNeighbours_ADumpWorksAndErrorsShowNoHiddenValue(t *testing.T) {
 	}
 }
 
+func TestNeighbours_AScriptStopsNoDump(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.db.Query(t, "RESET ROLE; CREATE USER backup PASSWORD '"+postgrestest.Password+"'")
+	r.run("%s; GRANT SELECT ON sales TO backup", sales)
+	r.submit("totals", salesScript)
+	r.change("SELECT")
+	url := strings.Replace(r.db.URL(), "//app@", "//backup@", 1) + "?password=" + postgrestest.Password
+	if out, err := exec.Command(r.db.Program("pg_dump"), url).CombinedOutput(); err != nil {
+		t.Errorf("the dump fails: %.500s", out)
+	}
+
+	r.run("CREATE MATERIALIZED VIEW hidden AS SELECT 1 AS n")
+	const other = "CREATE MATERIALIZED VIEW other AS TABLE sales"
+	r.submit("totals", salesScript, "--rebuild")
+	r.refuses("the role backup could no longer dump", r.command("other", other)...)
+	r.submit("other", other, "--set", "holdfast.dumps=ready")
+	r.await("the view without the grant", "SELECT NOT has_table_privilege('backup', 'other', 'SELECT')")
+}
+
+func TestNeighbours_ALockedPartitionDelaysNoOtherView(t *testing.T) {
+	t.Parallel()
+	r := newRigWith(t, harness.Options{Size: 1})
+	r.run(`%s; CREATE TABLE events (id int PRIMARY KEY) PARTITION BY RANGE (id); CREATE TABLE early (id int PRIMARY KEY); INSERT INTO early VALUES (1);
+		ALTER TABLE events ATTACH PARTITION early FOR VALUES FROM (0) TO (10)`, ledger)
+	r.serve()
+	other, counted := served{"total": "SELECT sum(cents) FROM entries"}, served{"counted": "SELECT count(*) FROM events"}
+	r.declare(other)
+	r.declare(counted)
+	r.readOwnWrites(counted)
+	unlock := r.begin("LOCK early")
+	for range 5 {
+		r.run("UPDATE entries SET cents = cents + 1 WHERE id = 1")
+		r.readOwnWrites(other)
+	}
+	unlock()
+	r.run("INSERT INTO events VALUES (2)")
+	r.readOwnWrites(counted)
+}
+
 func TestNeighbours_ANewViewThatWaitsForALockDelaysNoOther(t *testing.T) {
 	t.Parallel()
 	r := newRigWith(t, harness.Options{Size: 1})

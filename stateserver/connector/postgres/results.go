@@ -39,6 +39,8 @@ const (
 	Diverged = sqlsink.Diverged
 	// Confirmation is the setting whose value `ready` says that the subscribers have what Holdfast is about to create.
 	Confirmation = pgquery.Confirmation
+	// DumpsConfirmation is the setting whose value `ready` accepts that a role can no longer dump the whole database.
+	DumpsConfirmation = pgsession.DumpsConfirmation
 	// IsRestoring is the SQL condition that pg_restore is connected.
 	IsRestoring = pgsession.IsRestoring
 )

@@ -51,6 +51,7 @@ func othersObjects(r *rig) {
 
 // D10
 func dumpingRoles(r *rig) {
+	r.must("DROP TABLE salaries")
 	for _, setUp := range []string{
 		"", "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO alice, bob",
 		"DROP TABLE orders; ALTER DEFAULT PRIVILEGES REVOKE SELECT ON TABLES FROM alice, bob; ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT SELECT ON TABLES TO bob",
@@ -68,9 +69,31 @@ func dumpingRoles(r *rig) {
 	r.must(`CREATE SCHEMA reports; GRANT USAGE ON SCHEMA reports TO alice, bob; CREATE TABLE numbers AS SELECT 1 AS n; GRANT SELECT ON numbers TO alice;
 		SELECT holdfast.create_view('reports.created', 'TABLE numbers')`)
 	r.as("bob").must("TABLE reports.created")
-	r.as("alice").refuses("TABLE reports.created", "permission denied")
+	r.as("alice").must("TABLE reports.created")
 	r.must("CREATE TABLE reports.secrets AS SELECT 1 AS n; SELECT holdfast.create_view('reports.derived', 'TABLE reports.secrets')")
 	r.as("bob").refuses("TABLE reports.derived", "permission denied")
+}
+
+// D10
+func dumpsAndViews(r *rig) {
+	dumps := func() {
+		r.t.Helper()
+		if out, err := exec.Command(r.server.Program("pg_dump"), r.url("bob")).CombinedOutput(); err != nil {
+			r.t.Errorf("the dump fails: %.300s", out)
+		}
+	}
+	const refusal, create = "the role bob could no longer dump", "SELECT holdfast.create_view('above', 'TABLE hidden')"
+	r.must("DROP TABLE salaries; DROP SCHEMA holdfast CASCADE; REVOKE ALL ON orders FROM alice; " + Script())
+	r.must(createRevenue)
+	dumps()
+	r.as("alice").refuses("TABLE revenue", "permission denied")
+	r.must("CREATE MATERIALIZED VIEW hidden AS SELECT 'secret' AS word")
+	r.refuses(create, refusal)
+	r.refuses("SELECT holdfast.adopt_view('hidden')", refusal)
+	dumps()
+	r.expect("BEGIN; SET LOCAL holdfast.dumps = ready; "+create+"; SELECT has_table_privilege('bob', 'above', 'SELECT')", "f")
+	r.must("ROLLBACK; GRANT SELECT ON hidden TO bob; SELECT holdfast.adopt_view('hidden'); " + create)
+	dumps()
 }
 
 // D10

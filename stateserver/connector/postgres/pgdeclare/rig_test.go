@@ -20,11 +20,12 @@ import (
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 )
 
-// TestDeclared runs each case in a database of its own. The job's user `app` is a member of alice, and not of bob.
+// TestDeclared runs each case in a database of its own. The job's user `app` is a member of alice, and not of bob. Neither of them
+// may read `salaries`, so neither can dump the database.
 func TestDeclared(t *testing.T) {
 	server := postgrestest.Start(t, "password_encryption=scram-sha-256")
 	server.Query(t, fmt.Sprintf(`RESET ROLE; CREATE USER alice PASSWORD '%s' ROLE app; CREATE USER bob PASSWORD '%[1]s';
-		GRANT ALL ON SCHEMA public TO PUBLIC; SET ROLE app;
+		GRANT ALL ON SCHEMA public TO PUBLIC; SET ROLE app; CREATE TABLE salaries ();
 		CREATE TABLE orders (id int PRIMARY KEY, country text, cents numeric); INSERT INTO orders VALUES (1, 'de', 10), (2, 'de', 5), (3, 'fr', 7);
 		%s GRANT SELECT ON orders TO alice, bob; GRANT CREATE ON SCHEMA holdfast TO alice, bob`, postgrestest.Password, Script()))
 	for name, run := range map[string]func(*rig){
@@ -33,7 +34,7 @@ func TestDeclared(t *testing.T) {
 		"Adopt": adopting, "AdoptRefusals": adoptionRefusals, "Callers": callers, "Triggers": triggers, "Forgeries": forgeries,
 		"Logins": logins, "ForeignKeys": foreignKeys, "OthersObjects": othersObjects, "DumpingRoles": dumpingRoles, "Effects": effects,
 		"Updates": updates, "PlainTables": plainTables, "UntrustedRoles": untrustedRoles, "NullInDomain": nullInDomain, "Obstacles": obstacles,
-		"Pace": pacing, "OnDemand": onDemand, "Mentions": mentions, "IndirectLogins": indirectLogins,
+		"Pace": pacing, "OnDemand": onDemand, "Mentions": mentions, "IndirectLogins": indirectLogins, "DumpsAndViews": dumpsAndViews,
 	} {
 		t.Run(name, func(t *testing.T) { run(newRig(t, server, strings.ToLower(name), "shop")) })
 	}

@@ -42,7 +42,8 @@ func Script() string {
 	return strings.NewReplacer("{version}", fmt.Sprint(version), "{settings}", strings.Join(settingNames, ", "),
 		"{neighbours}", file("neighbours"), "{effects}", file("effects"), "{subscribers}", file("subscribers"), "{losses}", file("losses"),
 		"{doubt}", file("doubt"), "{dumps}", pgsession.KeepDumps(lists.Map(pgsession.Served, servedName)...),
-		"{dumps of views}", pgsession.KeepDumpsOfViews("$1")).Replace(script)
+		"{dumps of views}", pgsession.KeepDumpsOfViews("$1", pgsession.Values{}),
+		"{broken dump}", pgsession.BrokenDump("$1", pgsession.Values{})).Replace(script)
 }
 
 func servedName(t pgsession.Table) string { return "holdfast." + t.Name }

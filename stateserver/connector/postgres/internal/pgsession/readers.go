@@ -52,10 +52,35 @@ func KeepDumps(tables ...string) string {
 	return grantTo("("+hasTables+" OR "+readsNewTables+") AND "+readsAll(isDumped), "'"+pgquery.Array(tables)+"'::regclass[]")
 }
 
-// KeepDumpsOfViews is like KeepDumps for the new tables of views, which an expression lists as an array. Their rows stay readable whatever
-// happens to their inputs, so a role must also be meant to read new tables. Default privileges miss those of another creator or schema.
-func KeepDumpsOfViews(tables string) string {
-	return grantTo(readsNewTables+" AND "+readsAll(hasRows+" AND "+isOfNoExtension+" AND kept.oid <> ALL ("+tables+")"), tables)
+// DumpsConfirmation is the setting whose value `ready` accepts that a role can no longer dump the whole database.
+const DumpsConfirmation = "holdfast.dumps"
+
+// readsInputs returns the condition that the row `r` of pg_roles may read every relation with rows, apart from those in an array.
+func readsInputs(tables string) string {
+	return readsAll(hasRows + " AND " + isOfNoExtension + " AND kept.oid <> ALL (" + tables + ")")
+}
+
+// dumpsOthers returns the condition that the database has tables beside those in an array, and that the row `r` of pg_roles can dump them.
+func dumpsOthers(tables string) string {
+	others := hasRows + " AND kept.relkind IN ('r', 'p') AND " + isOfNoExtension + " AND kept.oid <> ALL (" + tables + ")"
+	return "EXISTS (SELECT FROM pg_class kept WHERE " + others + ") AND " + readsAll(others)
+}
+
+// KeepDumpsOfViews is like KeepDumps for the new tables of views, which an expression lists as an array. A role gets them only if it may read
+// all their possible inputs. For rows from outside the database, default privileges must name the role, for any creator or schema.
+func KeepDumpsOfViews(tables string, v Values) string {
+	return grantTo(fmt.Sprintf("(%s OR %t AND %s) AND %s", readsNewTables, !v.AreFromOutside, dumpsOthers(tables), readsInputs(tables)), tables)
+}
+
+// BrokenDump returns a query for a role that can dump the database, but would lack the privilege for a table that an expression names. The
+// table may be null, if a script has yet to create it. The query has no row if the session has the DumpsConfirmation.
+func BrokenDump(table string, v Values) string {
+	tables := "array_remove(ARRAY[" + table + "]::oid[], NULL)"
+	return fmt.Sprintf(`SELECT r.oid::regrole::text FROM pg_roles r
+WHERE current_setting('%s', true) IS DISTINCT FROM 'ready' AND CASE WHEN rolcanlogin AND NOT rolsuper
+	AND NOT coalesce(has_table_privilege(r.oid, %s, 'SELECT'), pg_has_role(r.oid, current_user, 'USAGE') OR pg_has_role(r.oid, to_regrole('pg_read_all_data'), 'USAGE'), false)
+	THEN %s AND (%[2]s IS NOT NULL OR NOT (%[4]s OR %[5]t AND %[6]s)) END ORDER BY rolname LIMIT 1`,
+		DumpsConfirmation, table, dumpsOthers(tables), readsNewTables, !v.AreFromOutside, readsInputs(tables))
 }
 
 // hideFromOthers takes back the privilege SELECT that default privileges have granted on a new table.

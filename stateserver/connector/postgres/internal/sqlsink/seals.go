@@ -253,7 +253,7 @@ func (s *sealing) keepDumps(ctx context.Context) error {
 	if created == nil {
 		return nil
 	}
-	return s.to.DB.Exec(ctx, "DO "+pgquery.Literal(pgsession.KeepDumpsOfViews("ARRAY["+strings.Join(created, ", ")+"]::regclass[]")))
+	return s.to.DB.Exec(ctx, "DO "+pgquery.Literal(pgsession.KeepDumpsOfViews("ARRAY["+strings.Join(created, ", ")+"]::regclass[]", s.to.values())))
 }
 
 func (s *sealing) store(ctx context.Context, index int, now inspection) error {

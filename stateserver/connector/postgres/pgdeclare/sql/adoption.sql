@@ -131,7 +131,7 @@ BEGIN
             RAISE insufficient_privilege USING MESSAGE = format('the owner of %s would not be allowed to write its table', replaced[i]),
                 HINT = format('Run: GRANT ALL ON %s TO %s', replaced[i], c.relowner);
         END IF;
-        PERFORM holdfast.spare_subscribers(replaced[i]), holdfast.warn_of_effects(replaced[i]);
+        PERFORM holdfast.spare_subscribers(replaced[i]), holdfast.spare_dumps(replaced[i]), holdfast.warn_of_effects(replaced[i]);
         definitions[i] := holdfast.definition_name(holdfast.free_id(c.nspname, c.relname, c.relowner));
         queries := queries || holdfast.query_step('CREATE VIEW ' || definitions[i], replaced[i], '');
         attachments := attachments || holdfast.attachments(replaced[i], 'TABLE');

@@ -20,6 +20,20 @@ CREATE OR REPLACE FUNCTION holdfast.keep_dumps(regclass[]) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 {dumps of views} $$;
 
+-- pg_dump needs no privilege for a materialized view, but it does for a table.
+CREATE OR REPLACE FUNCTION holdfast.spare_dumps(regclass) RETURNS void
+LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
+DECLARE
+    dumper text;
+BEGIN
+    FOR dumper IN
+{broken dump}
+    LOOP
+        RAISE object_in_use USING MESSAGE = format('the role %s could no longer dump the database, because it may not read %s', dumper, $1),
+            HINT = 'Let that role read all materialized views and foreign tables. Or run "SET holdfast.dumps = ready" first, and grant what it needs afterwards.';
+    END LOOP;
+END $$;
+
 CREATE OR REPLACE FUNCTION holdfast.spare_subscribers(regclass) RETURNS void
 LANGUAGE plpgsql SET search_path = pg_catalog, pg_temp SET jit = off AS $$
 DECLARE
@@ -177,7 +191,7 @@ BEGIN
         target := holdfast.find(given, ARRAY[schema], false);
         EXECUTE format('ALTER TABLE %s REPLICA IDENTITY FULL', target);
         PERFORM holdfast.link(definition, target, options);
-        PERFORM holdfast.spare_subscribers(target), holdfast.warn_of_effects(target), holdfast.keep_dumps(ARRAY[target]);
+        PERFORM holdfast.spare_subscribers(target), holdfast.warn_of_effects(target), holdfast.keep_dumps(ARRAY[target]), holdfast.spare_dumps(target);
     ELSIF replace THEN
         PERFORM holdfast.redefine(target, query, options);
     ELSE

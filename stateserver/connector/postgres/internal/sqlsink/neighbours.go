@@ -27,12 +27,9 @@ GROUP BY pubname ORDER BY pubname LIMIT 1`
 
 // StoppedSubscriber says why the tables of a script's gate would stop a subscriber of the database, or returns "". A bounded job has no status.
 func (r *Registry) StoppedSubscriber(ctx context.Context, gate *planv1.Gate, isBounded bool) (string, error) {
-	results, err := resultsOf(gate.GetResults(), ownTables)
+	results, err := r.locatedResults(ctx, gate)
 	if err != nil {
 		return "", err
-	}
-	if _, err := locateViews(ctx, r.db, results, ""); err != nil {
-		return "", r.database.Explain(err)
 	}
 	own := append(modeOf(gate).tablesFor(results), pgsession.Targets)
 	if !isBounded {
@@ -43,6 +40,30 @@ func (r *Registry) StoppedSubscriber(ctx context.Context, gate *planv1.Gate, isB
 		wanted = append(wanted, wantedTable{view.schema, view.name, view.names()})
 	}
 	found, err := r.list(ctx, newlyPublishedQuery, pgquery.JSON(wanted))
+	if len(found) == 0 {
+		return "", r.database.Explain(err)
+	}
+	return found[0], nil
+}
+
+func (r *Registry) locatedResults(ctx context.Context, gate *planv1.Gate) ([]*result, error) {
+	results, err := resultsOf(gate.GetResults(), ownTables)
+	if err != nil {
+		return nil, err
+	}
+	_, err = locateViews(ctx, r.db, results, "")
+	return results, r.database.Explain(err)
+}
+
+// StoppedDumper names a role that could no longer dump the database once a script's gate has created its views, or returns "".
+func (r *Registry) StoppedDumper(ctx context.Context, gate *planv1.Gate) (string, error) {
+	results, err := r.locatedResults(ctx, gate)
+	if err != nil {
+		return "", err
+	}
+	views := lists.Map(slices.DeleteFunc(results, func(r *result) bool { return !r.owned }), func(r *result) string { return r.name })
+	found, err := r.list(ctx, "SELECT * FROM ("+pgsession.BrokenDump("NULL::oid", valuesOf(r.database, r.owner.Sources))+
+		") q WHERE EXISTS (SELECT FROM json_array_elements_text($2) name WHERE to_regclass(name) IS NULL)", pgquery.JSON(append([]string{}, views...)))
 	if len(found) == 0 {
 		return "", r.database.Explain(err)
 	}
