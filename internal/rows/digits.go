@@ -24,13 +24,6 @@ func eightDigits(n uint32) uint64 {
 	return tens | (pairs-10*tens)<<8
 }
 
-// IntWord returns a word with the text of a number below 1e8, and the length of that text.
-func IntWord(n uint32) (text uint64, length int) {
-	digits := eightDigits(n)
-	zeros := bits.TrailingZeros64(digits|1<<56) / 8
-	return (digits + ones*'0') >> (8 * zeros & 63), 8 - zeros
-}
-
 // appendScaled appends n with a decimal point before its last `scale` digits. `scale` is between 1 and 18.
 func appendScaled(dst []byte, n int64, scale int) []byte {
 	rest := uint64(n)

@@ -10,11 +10,7 @@ import (
 
 func TestDigits_AgreeWithStrconv(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	for i := range uint32(200_000) {
-		small := []uint32{i / 3, 1e8 - 1 - i/3, r.Uint32N(1e8) >> r.IntN(27)}[i%3]
-		if text, length := IntWord(small); string(appendWord(nil, text, length)) != strconv.Itoa(int(small)) {
-			t.Fatalf("%d gave %q", small, appendWord(nil, text, length))
-		}
+	for range 200_000 {
 		n, scale := int64(r.Uint64())>>r.IntN(64), 1+r.IntN(18)
 		if got, want := AppendDecimal(nil, n, scale), appendDigits(nil, strconv.AppendInt(nil, n, 10), scale); string(got) != string(want) {
 			t.Fatalf("expected %s, got %s", want, got)

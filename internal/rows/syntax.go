@@ -52,7 +52,7 @@ func skipDigits(b []byte, i int) int {
 // skipPlain skips ASCII that needs no escape, eight bytes at a time.
 func skipPlain(b []byte, i int) int {
 	for ; i+8 <= len(b); i += 8 {
-		if m := Unplain(binary.LittleEndian.Uint64(b[i:])); m != 0 {
+		if m := unplain(binary.LittleEndian.Uint64(b[i:])); m != 0 {
 			return i + bits.TrailingZeros64(m)/8
 		}
 	}
@@ -62,9 +62,9 @@ func skipPlain(b []byte, i int) int {
 	return i
 }
 
-// Unplain returns a word whose lowest set bit is in the first byte of w that is not ASCII or needs an escape in JSON. It returns 0 if w
+// unplain returns a word whose lowest set bit is in the first byte of w that is not ASCII or needs an escape in JSON. It returns 0 if w
 // has no such byte.
-func Unplain(w uint64) uint64 {
+func unplain(w uint64) uint64 {
 	return (w | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & (ones * 0x80)
 }
 

@@ -139,11 +139,10 @@ func (c *container) readText() (string, error) {
 	return string(text), err
 }
 
-// `grow` returns the first n bytes of one of c's buffers, and keeps the buffer's content. The buffer has spare capacity after those
-// bytes, which lets the decoder use its fast loop up to the last record.
+// `grow` returns the first n bytes of one of c's buffers, and keeps the buffer's content.
 func (c *container) grow(buffer *[]byte, n int) ([]byte, error) {
-	if size := n + len(span{}); size > cap(*buffer) {
-		size += size / 4
+	if n > cap(*buffer) {
+		size := n + n/4
 		if err := c.charge(size - cap(*buffer)); err != nil {
 			return nil, err
 		}

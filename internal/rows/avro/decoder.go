@@ -23,9 +23,6 @@ type decoder struct {
 	depth   int
 	skipped int // bytes of JSON that the reader has no field for
 	checker rows.Checker
-	// `padded` holds a copy of the payload if the schema has plain fields.
-	padded   []byte
-	hasPlain bool
 
 	records  map[[2]*node]*decode
 	defaults defaults
@@ -48,7 +45,7 @@ func (s *Schema) ConnectDecoder(reader *Schema, connect ConnectTypes) rows.Trans
 		return func(dst, payload []byte) ([]byte, error) { return rows.AppendBytes(dst, payload), nil }
 	}
 	return func(dst, payload []byte) ([]byte, error) {
-		d.in, d.short, d.depth, d.skipped = d.pad(payload), false, 0, 0
+		d.in, d.short, d.depth, d.skipped = payload, false, 0, 0
 		dst, err := value(dst)
 		if d.short {
 			err = errShort
@@ -193,7 +190,6 @@ type field struct {
 	name  string
 	label []byte // nil if the reader has no such field
 	value decode
-	plainField
 }
 
 func (d *decoder) record(w, r *node) decode {
@@ -211,7 +207,7 @@ func (d *decoder) record(w, r *node) decode {
 		label := rows.Label(f.Name)
 		if k := slices.IndexFunc(names, func(name string) bool { _, ok := written[name]; return ok }); k >= 0 {
 			i := written[names[k]]
-			fields[i] = field{f.Name, label, d.compile(w.children[i], r.children[j]), d.plain(label, w.children[i], r.children[j])}
+			fields[i] = field{f.Name, label, d.compile(w.children[i], r.children[j])}
 		} else {
 			fields = append(fields, field{name: f.Name, label: label, value: d.defaultOf(r, j)})
 		}
@@ -264,15 +260,7 @@ func (d *decoder) object(fields []field) decode {
 			return dst, err
 		}
 		dst = append(dst, '{')
-		for i := 0; i < len(fields); i++ {
-			if fields[i].kind != notPlain {
-				var done int
-				dst, done = d.plainFields(dst, fields[i:])
-				i += done
-				if i == len(fields) {
-					break
-				}
-			}
+		for i := range fields {
 			f, start := &fields[i], len(dst)
 			if dst, err = f.value(append(dst, f.label...)); err != nil {
 				return dst, rows.InColumn(f.name, err)

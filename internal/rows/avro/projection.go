@@ -108,8 +108,8 @@ func decoderOf(root *node, names []string) func(dst, in []byte) (row, rest []byt
 	fields := make([]field, len(names))
 	for i, name := range names {
 		n := root.children[i]
-		if label := rows.Label(name); name != "" {
-			fields[i] = field{name, label, d.compile(n, n), d.plain(label, n, n)}
+		if name != "" {
+			fields[i] = field{name, rows.Label(name), d.compile(n, n)}
 		} else {
 			fields[i] = field{name: root.Fields[i].Name, value: d.skip(n)}
 		}
