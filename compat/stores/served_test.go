@@ -43,6 +43,11 @@ func TestServed(t *testing.T) {
 				s.script(t)
 				s.change(t)
 				s.expectScripted(t)
+				moved := s
+				moved.url += "?sslmode=disable" // today's planner would choose the natural key
+				moved.script(t)
+				s.change(t)
+				s.expectScripted(t)
 			}
 
 			// This build's plan of a new view joins the release's plan, and shares its stored tables.
@@ -107,7 +112,7 @@ func (s served) serve(t *testing.T, flags ...string) {
 	}, flags...)...)
 }
 
-// scriptedQuery has a natural key, and yet its table has the column _holdfast_key (rule Q174 of internal/sql).
+// scriptedQuery has a natural key, and yet release 0.6.0 has given its table the column _holdfast_key.
 const scriptedQuery = "SELECT line, count(*) FROM lines() WHERE line > '' GROUP BY 1"
 
 // script submits a job of its own for scriptedQuery.

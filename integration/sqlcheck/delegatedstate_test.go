@@ -13,6 +13,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
@@ -49,6 +50,7 @@ func TestDelegated_StoredStatesContinue(t *testing.T) {
 		text, planErr := os.ReadFile(path)
 		state, err := os.ReadFile(filepath.Join(filepath.Dir(path), "state.txt"))
 		require.NoError(t, errors.Join(planErr, err, protojson.Unmarshal(bytes.ReplaceAll(text, []byte("$URL"), []byte(d.properties["url"])), c.plan)))
+		storedplan.NameTopLayouts(c.plan)
 		bulk := filepath.Base(filepath.Dir(path)) != "v1" // a job continues with the layouts that it was written with
 		paged := bytes.Contains(state, []byte("/pages"))
 		c.job, err = relationaltest.NewWith(c.plan, 1, relationaltest.Options{Bulk: bulk, Paged: paged, Options: relational.Options{Database: d.compute}})

@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
-	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
 )
 
@@ -35,10 +34,6 @@ func TestFunctions_EqualPostgreSQL(t *testing.T) {
 		if fails := strings.Contains(c.queries[0], "-- fails"); c.job != nil && (c.filled == 0 || fails != (c.held > 0)) {
 			t.Errorf("%s: %d answers had rows and %d an error, want rows, and errors only if the comment says so", c.queries[0], c.filled, c.held)
 		}
-	}
-	former := plan.Request{Text: asView("SELECT * FROM above(5)"), Database: d.properties, Catalog: d, FormerModes: true}
-	if _, err := plan.Compile(t.Context(), former); err == nil {
-		t.Error("a plan for nodes of 0.5.0 has the query of a function")
 	}
 }
 

@@ -147,9 +147,12 @@ func (r *recordRig) input(o *planv1.Operator, records []topicRecord) ([]topicRec
 // run returns the records that a script writes.
 func (r *recordRig) run(script string, records ...topicRecord) ([]topicRecord, error) {
 	r.said = ""
-	s, err := plan.Compile(r.t.Context(), plan.Request{Text: recordServers + script, Catalog: r, Directory: r.dir, FormerEdition: r.former})
+	s, err := plan.Compile(r.t.Context(), plan.Request{Text: recordServers + script, Catalog: r, Directory: r.dir})
 	if err != nil {
 		return nil, err
+	}
+	if r.former {
+		s.Plan.Operators[0].GetSource().GetConnector().Edition = 0
 	}
 	gate := len(s.Plan.Operators) - 1
 	s.Plan.Operators[gate].GetGate().Encoding = planv1.Encoding_ENCODING_ROWS // so that a bare SELECT writes JSON too

@@ -77,7 +77,6 @@ func TestRecords_OfDebeziumWithoutSchemas(t *testing.T) {
 func TestRecords_AJobOfRelease040KeepsItsForms(t *testing.T) {
 	r := newRecordRig(t)
 	r.former = true
-	r.expect(`{"k":"a"}={"k":"a","n":"1.5"}`, "", topicT("k text PRIMARY KEY, n numeric", `, "key.format" 'raw'`)+"INSERT INTO t VALUES ('a', 1.5)")
 	r.expect(`{"d":"2026-01-02"}`, "", topicT("d date", "")+"TABLE t", unkeyed(`{"d":"01/02/2026"}`))
 }
 

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
-	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcatalog"
 )
@@ -50,10 +49,6 @@ func TestSettings_MatterOnlyWhereTheyChangeAValue(t *testing.T) {
 			if got := strings.Join(d.reasons(query), "\n"); !strings.Contains(got, c.name) {
 				t.Errorf("%s\nhas the reasons %q, want the setting %s", query, got, c.name)
 			}
-		}
-		former := plan.Request{Text: asView("SELECT min(s) FROM m"), Database: d.properties, Catalog: d, FormerModes: true}
-		if _, err := plan.Compile(t.Context(), former); err == nil {
-			t.Errorf("under %s, a plan for nodes of 0.5.0 delegates", c.value)
 		}
 	}
 }

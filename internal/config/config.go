@@ -53,7 +53,7 @@ type Node struct {
 	InsecureListen bool   `key:"insecure-listen" default:"false" about:"Allow ports without TLS on addresses other than loopback. Only for networks where everybody may read and change all state."`
 	MaxStreams     uint32 `key:"max-streams" default:"4096" min:"1" about:"Client streams that the node accepts at a time. Each slot of a worker needs one, and so does each watched job. A client that is refused tries another node."`
 	SQLWorkers     bool   `key:"sql.workers" default:"true" about:"Run the operators of SQL jobs on this node. Turn it off to leave that work to other nodes, such as agents."`
-	SQLForms       string `key:"sql.forms" derived:"that of the earlier job of the same name, else 0.5.0" values:"0.4.0,0.5.0" about:"The release whose record forms new SQL jobs use. It applies to topics and files, also in the queries of programs. Give all nodes the same value. A script can set its own, and running jobs keep theirs."`
+	SQLForms       string `key:"sql.forms" default:"0.5.0" values:"0.5.0" instead:"existing jobs keep their forms; remove the setting, and give the targets of a new job the options json.decimals and key.format" about:"Has no effect. It is accepted so that nodes and scripts which set it keep running."`
 
 	TLS       TLS
 	Access    Access

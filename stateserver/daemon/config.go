@@ -110,8 +110,6 @@ type Config struct {
 	NoHardLinks bool
 	// NoSQLWorkers keeps the node from running the operators of SQL jobs.
 	NoSQLWorkers bool
-	// SQLForms is the release in whose forms new SQL jobs read and write topics and files. It may be empty.
-	SQLForms string
 	// MemoryBudget is the memory that all jobs together may use on this node. Zero means two thirds of the heap.
 	MemoryBudget int64
 	// SpoolBytes limits a subtask's output since its newest completed checkpoint. 0 means 64 MiB.
@@ -170,7 +168,7 @@ func FromSettings(n config.Node) Config {
 		HeartbeatInterval: n.HeartbeatInterval, SessionTimeout: n.SessionTimeout,
 		ReconnectGrace: n.ReconnectGrace, TakeOverTimeout: n.TakeOverTimeout, StandByTime: n.StandByTime, DrainTimeout: n.DrainTimeout, ScaleUpDelay: n.ScaleUpDelay, ScaleDownDelay: n.ScaleDownDelay, StatusInterval: 500 * time.Millisecond,
 		StateDir: n.State.Directory, StateCacheBytes: int64(n.State.CacheSize), StateDiskBytes: int64(n.State.DiskMaxSize), MemoryBudget: int64(n.State.MemoryBudget), StateOption: stateOptions(n.State), KeepState: n.State.KeepEnded,
-		NoStandbyCopies: n.State.Copies == 0, NoHardLinks: !n.State.HardLinks, NoSQLWorkers: !n.SQLWorkers, SQLForms: n.SQLForms,
+		NoStandbyCopies: n.State.Copies == 0, NoHardLinks: !n.State.HardLinks, NoSQLWorkers: !n.SQLWorkers,
 		SpoolBytes: int64(n.Sink.SpoolMaxSize), SecretsDir: n.Sink.SecretsDirectory, BacklogBytes: int64(n.Sink.BacklogMaxSize), Connector: n.Connector,
 		MaxClusterVersion: n.MaxClusterVersion,
 		MaxStreams:        n.MaxStreams,

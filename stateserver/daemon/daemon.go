@@ -145,7 +145,7 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		NoStandbyCopies: cfg.NoStandbyCopies, NoHardLinks: cfg.NoHardLinks, CheckpointDir: cfg.CheckpointDir, SavepointDir: cfg.SavepointDir,
 		Backup: cfg.Backup, Access: cfg.Access, ClientCertificates: cfg.TLS.Client.CAFile != "", Certificates: inUse(clientTLS, store.PeerTLS()),
 		SpoolBytes: cfg.SpoolBytes, BacklogBytes: uint64(cfg.BacklogBytes), Connectors: connectors, Delivery: delivery, Publish: cfg.Publish,
-		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Forms: cfg.SQLForms, Logger: cfg.Logger}),
+		SQL: sqljob.New(sqljob.Config{Node: func() sqljob.Node { return d.server }, NoWorkers: cfg.NoSQLWorkers, Logger: cfg.Logger}),
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
 			FailoverTimeout: func(job string) time.Duration { return d.server.FailoverTimeout(job, false) },

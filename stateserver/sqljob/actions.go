@@ -121,6 +121,9 @@ type addition struct {
 }
 
 func (r *revision) run(ctx context.Context) (supervisor.Outcome, error) {
+	if r.Afresh && r.plan.has(readsRecords) {
+		return supervisor.Outcome{Failure: causeOf(manualRebuild{checkRecomputable(r.plan)})}, nil
+	}
 	r.base = plan.Prune(plan.WithBuilds(r.plan.plan), r.Broken)
 	if r.Afresh {
 		r.base = r.plan.withoutViews()

@@ -16,8 +16,6 @@ type amendments struct {
 	*submission
 	amender plan.Amender
 	base    *stored
-	// `closest` is the result of closestPlans.
-	closest map[*stored]*planv1.Plan
 	// `effects` has a warning for each result whose query has changed.
 	effects []string
 }
@@ -35,7 +33,6 @@ func (a *amendments) apply(ctx context.Context, views, suspects []*stored) (unbu
 	if !a.base.has(readsRecords) {
 		return suspects, nil
 	}
-	a.closest = closestPlans(ctx, a.planRequest(a.request), a.base, views)
 	changed := slices.DeleteFunc(slices.Clone(views), func(one *stored) bool { return a.keep(one, !slices.Contains(suspects, one)) })
 	for _, one := range changed {
 		amended, err := a.amend(ctx, one)
@@ -53,7 +50,7 @@ func (a *amendments) apply(ctx context.Context, views, suspects []*stored) (unbu
 func (a *amendments) keep(one *stored, isSame bool) bool {
 	isDirect := one.plan.Operators[len(one.plan.Operators)-1].GetGate().GetDirect()
 	careful := plan.Amender{Same: sameState, Settled: a.base.results()}
-	switch amended, err := careful.Amend(a.base.plan, a.closest[one]); {
+	switch amended, err := careful.Amend(a.base.plan, one.plan); {
 	case err == nil && (len(amended.Effects) == 0 || isSame && isDirect):
 		a.base.plan = amended.Plan
 	case !isSame:
@@ -71,15 +68,15 @@ func (a *amendments) amend(ctx context.Context, one *stored) (bool, error) {
 	}
 	consents, because := a.request.GetSettings()[keepHistoryKey] == "true", ""
 	if !consents {
-		topics, err := a.shortenedTopics(ctx, one)
-		if len(topics) == 0 || err != nil {
+		losses, err := a.losses(ctx, one)
+		if len(losses) == 0 || err != nil {
 			return false, err
 		}
-		because = fmt.Sprintf("the topic %s is not read from its first offset, so %s cannot be computed again. ", topics[0], r.Name)
+		because = fmt.Sprintf("%s, so %s cannot be computed again. ", losses[0], r.Name)
 	}
 	const otherwise = "give the new query another view, or replace the results with --rebuild --accept-loss"
-	amended, sharedErr := a.amender.Amend(a.base.plan, a.closest[one])
-	alone, err := plan.Amender{Same: sameState}.Amend(a.before.plan, a.closest[one]) // its effects include those of shared operators
+	amended, sharedErr := a.amender.Amend(a.base.plan, one.plan)
+	alone, err := plan.Amender{Same: sameState}.Amend(a.before.plan, one.plan) // its effects include those of shared operators
 	switch err := cmp.Or(err, sharedErr); {
 	case err != nil:
 		return false, fmt.Errorf("%sThe state of %s does not fit the new query: %w. You can %s", because, r.Name, err, otherwise)

@@ -100,14 +100,6 @@ func (a *amendments) checkBacklog(ctx context.Context, r *planv1.Result) error {
 	return err
 }
 
-// fitting returns the test of compileFitting for a stored script, which may be nil. No plan of release 0.4.0 has builds.
-func (s *stored) fitting() func(*planv1.Plan) bool {
-	if s == nil || s.buildGate() != nil {
-		return nil
-	}
-	return func(p *planv1.Plan) bool { return continues(p, s.plan) }
-}
-
 // repeat runs the script that the current job has already.
 func (x *submission) repeat(ctx context.Context, same *stored) error {
 	if same.independent() {

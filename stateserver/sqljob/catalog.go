@@ -105,9 +105,6 @@ func (c *jobCatalog) FileColumns(ctx context.Context, files *planv1.Connector) (
 		return nil, err
 	}
 	spec = connector.ForSource(spec)
-	if files.GetEdition() == 0 {
-		return filesource.FormerColumns(ctx, spec, c.table.Env)
-	}
 	return filesource.Columns(ctx, spec, c.table.Env)
 }
 

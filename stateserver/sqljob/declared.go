@@ -118,11 +118,14 @@ func (x *expansion) isEndless(o *holdfastv1.Operator) bool {
 }
 
 // digest returns a hash of all that the program contributes to the plan.
-func (d *declared) digest() string {
+func (d *declared) digest() string { return d.digestWith(maps.Clone) }
+
+// digestWith is like digest, for other values of the properties.
+func (d *declared) digestWith(change func(map[string]string) map[string]string) string {
 	hash := sha256.New()
-	fmt.Fprintf(hash, "%q %q", d.BuiltIn.Properties, d.program.SinkKey)
+	fmt.Fprintf(hash, "%q %q", change(d.BuiltIn.Properties), d.program.SinkKey)
 	for i, in := range d.program.Inputs {
-		fmt.Fprintf(hash, " %q %q %t %q", d.inputs[i].Uid, d.inputs[i].BuiltIn.Properties, in.Bounded, in.EventTime)
+		fmt.Fprintf(hash, " %q %q %t %q", d.inputs[i].Uid, change(d.inputs[i].BuiltIn.Properties), in.Bounded, in.EventTime)
 	}
 	return fmt.Sprintf("%x", hash.Sum(nil))
 }

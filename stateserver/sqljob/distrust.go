@@ -18,7 +18,7 @@ func readOnlyDatabases(operators []*planv1.Operator) bool {
 
 // isDisposable reports whether nothing is lost with the state of a plan.
 func (s *stored) isDisposable() bool {
-	return readOnlyDatabases(s.plan.GetOperators()) && checkRecomputable(s) == nil
+	return checkRecomputable(s) == nil
 }
 
 // IsDisposable reports whether the leader rebuilds a job from its database when the job's state cannot be restored.

@@ -17,7 +17,7 @@ func TestDistrust_DiscardsOnlyWhatADatabaseStillHas(t *testing.T) {
 	}
 	for query, isRebuilt := range map[string]bool{"SELECT k, count(*) FROM t GROUP BY 1": true, "SELECT k, count(*) FROM e JOIN t USING (k) GROUP BY 1": false} {
 		for _, rules := range []uint32{0, bind.InliningRules} {
-			first := planView(t, query, false)
+			first := planView(t, query)
 			if got := first.damageOf(damaged).IsSet(); got != isRebuilt || first.distrust() != "" {
 				t.Errorf("%s is rebuilt after damage: %t, want %t; and without a function it has the doubt %q", query, got, isRebuilt, first.distrust())
 			}

@@ -1,82 +1,74 @@
 package sqljob
 
 import (
-	"cmp"
 	"fmt"
+	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
-	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// formsKey names the release in whose forms a new job reads and writes topics and files (rule Q103). The plan records the choice. The
-// setting itself is not stored, because a node of release 0.5.0 would refuse to run the job.
-const formsKey = "sql.forms"
+// This file keeps an edit from changing how a job of release 0.4.0 reads and writes topics and files (rule Q103).
 
-// The values of formsKey.
-const (
-	forms040 = "0.4.0"
-	forms050 = "0.5.0"
-)
-
-// formsChoice has all that decides the forms of a new plan, in the order of precedence. Each field is a value of formsKey, or empty.
-type formsChoice struct {
-	// `asked` comes from --set or SET.
-	asked string
-	// `kept` comes from the job that is continued or rebuilt, or from its savepoint.
-	kept string
-	// `node` comes from the node's configuration.
-	node string
-	// `ended` comes from the last job of the same name, even if that has left no state.
-	ended string
+// checkFormsOf refuses a script that asks for the forms of another release.
+func checkFormsOf(script string) error {
+	asked, _ := bind.Setting(script, storedplan.FormsSetting)
+	return storedplan.CheckForms(asked)
 }
 
-// apply gives a request the chosen forms.
-func (c formsChoice) apply(r plan.Request) plan.Request {
-	r.FormerEdition = cmp.Or(c.asked, c.kept, c.node, c.ended) == forms040
-	r.FormerInference = r.FormerEdition && cmp.Or(c.asked, c.node) == forms040
-	return r
+func hasOldForms(o *planv1.Operator) bool {
+	c := connectorOf(o)
+	return (c.GetName() == logical.Kafka || c.GetName() == logical.Filesystem) && c.GetEdition() == 0
 }
 
-// ask reads the setting of a script. It refuses other forms than those of the plan `continued`, which may be nil. `restart` is the flag
-// that starts without state.
-func (c *formsChoice) ask(text string, overrides map[string]string, continued *stored, restart string) error {
-	asked, given := overrides[formsKey]
-	if !given {
-		asked, given = bind.Setting(text, formsKey)
+// keepReading makes the sources of a new plan read keys and times as the plan `continued` does, which may be nil.
+func keepReading(next *planv1.Plan, continued *stored) {
+	if !continued.has(func(o *planv1.Operator) bool { return o.GetSource() != nil && hasOldForms(o) }) {
+		return
 	}
-	c.asked = asked
-	c.kept = cmp.Or(continued.forms(), c.kept)
-	switch has := continued.forms(); {
-	case !given:
-		return nil
-	case asked != forms040 && asked != forms050:
-		return fmt.Errorf("%s must be %s or %s, got %.40q", formsKey, forms040, forms050, asked)
-	case has != "" && has != asked:
-		return fmt.Errorf("%s is %s, but the job has the forms of %s, and would mix both; remove the setting, or empty the job's targets and use %s",
-			formsKey, asked, has, restart)
+	for _, o := range lists.Filter(next.GetOperators(), readsRecords) {
+		connectorOf(o).Edition = 0
+	}
+}
+
+// checkForms refuses a plan that would write to a target of the plan `old` in another encoding. `old` may be nil.
+func checkForms(next *planv1.Plan, old *stored) error {
+	for _, was := range old.operators(func(o *planv1.Operator) bool { return o.GetGate() != nil && hasOldForms(o) }) {
+		for _, now := range next.GetOperators() {
+			if now.GetGate() == nil || !sharesTopic(connectorOf(was), connectorOf(now)) {
+				continue
+			}
+			if change, option := formChange(was.GetGate(), now.GetGate()); change != "" {
+				return fmt.Errorf("the job has written %s in the forms of release 0.4.0, and the new query would write %s; "+
+					"add %s to the options of that table, or empty the target and use --rebuild --accept-loss", connectorOf(was).Topics[0], change, option)
+			}
+		}
 	}
 	return nil
 }
 
-// forms returns the value of formsKey for a plan, or "" if the plan is nil or has neither topics nor files.
-func (s *stored) forms() string {
-	switch {
-	case s.hasFormerEdition():
-		return forms040
-	case s.has(hasForms):
-		return forms050
+func sharesTopic(a, b *planv1.Connector) bool {
+	return a.GetName() == b.GetName() && slices.ContainsFunc(a.GetTopics(), func(t string) bool { return slices.Contains(b.GetTopics(), t) })
+}
+
+// formChange returns how the records of two gates differ in their encoding, and the option that prevents that. Both are empty if they do not.
+func formChange(was, now *planv1.Gate) (change, option string) {
+	if now.GetPlainKey() && !was.GetPlainKey() {
+		return "its keys as plain values instead of objects", `"key.format" 'json'`
 	}
-	return ""
-}
-
-// hasFormerEdition reports whether a plan, which may be nil, has a topic or files with the defaults of release 0.4.0.
-func (s *stored) hasFormerEdition() bool {
-	return s.has(func(o *planv1.Operator) bool { return hasForms(o) && connectorOf(o).GetEdition() == 0 })
-}
-
-func hasForms(o *planv1.Operator) bool {
-	name := connectorOf(o).GetName()
-	return name == logical.Kafka || name == logical.Filesystem
+	columnsOf := func(g *planv1.Gate) []*planv1.Column {
+		return lists.FlatMap(g.GetResults(), (*planv1.Result).GetColumns)
+	}
+	for _, c := range columnsOf(now) {
+		wasString := func(old *planv1.Column) bool {
+			return old.Name == c.Name && old.GetType().GetKind() == c.GetType().GetKind() && !old.AsNumber
+		}
+		if c.AsNumber && slices.ContainsFunc(columnsOf(was), wasString) {
+			return "the column " + c.Name + " as a number instead of a string", `"json.decimals" 'string'`
+		}
+	}
+	return "", ""
 }

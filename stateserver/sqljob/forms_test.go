@@ -6,77 +6,41 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
-	"github.com/holdfast-io/holdfast/internal/sql/plan"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-func planRequested(t *testing.T, r plan.Request) *stored {
-	script, err := plan.Compile(t.Context(), r)
-	require.NoError(t, err)
-	return &stored{plan: script.Plan, script: &holdfastv1.SqlScript{}}
-}
-
 // Rule Q103.
-func TestForms_ComeFromTheFirstChoiceThatApplies(t *testing.T) {
-	for _, c := range []struct {
-		flag, set, running string
-		choice             formsChoice
-		want, refusal      string
-	}{
-		{want: forms050},
-		{flag: forms040, want: forms040},
-		{set: "'0.4.0'", want: forms040},
-		{flag: forms050, set: "'0.4.0'", want: forms050},
-		{choice: formsChoice{node: forms040, ended: forms050}, want: forms040},
-		{choice: formsChoice{ended: forms040}, want: forms040},
-		{choice: formsChoice{node: forms040, kept: forms050}, want: forms050},
-		{choice: formsChoice{kept: forms050}, flag: forms040, want: forms040},
-		{choice: formsChoice{node: forms040}, running: forms050, want: forms050},
-		{choice: formsChoice{node: forms050}, running: forms040, want: forms040},
-		{flag: forms040, running: forms040, want: forms040},
-		{flag: forms040, running: forms050, refusal: "the job has the forms of 0.5.0"},
-		{flag: "0.3.0", refusal: `sql.forms must be 0.4.0 or 0.5.0, got "0.3.0"`},
-		{set: "0.4", refusal: `got "0.4"`},
-		{set: "''", refusal: `got ""`},
+func TestForms_AnEditMayNotMixEncodings(t *testing.T) {
+	planWith := func(topic, options string) *stored {
+		return planRequested(t, eventRequest(fmt.Sprintf(`CREATE FOREIGN TABLE sums (k int PRIMARY KEY, n numeric) SERVER bus OPTIONS (topic '%s'%s);
+			INSERT INTO sums SELECT k, k * 1.5 FROM e`, topic, options)))
+	}
+	const asStrings = `, "json.decimals" 'string'`
+	old := planWith("sums", asStrings)
+	require.NoError(t, checkForms(planWith("sums", "").plan, old))
+	for _, o := range old.plan.Operators {
+		connectorOf(o).Edition = 0
+	}
+	for _, c := range []struct{ topic, options, want string }{
+		{"sums", "", `add "json.decimals" 'string'`},
+		{"sums", asStrings + `, "key.format" 'raw'`, `add "key.format" 'json'`},
+		{"sums", asStrings + `, "key.format" 'json'`, "<nil>"},
+		{"other", "", "<nil>"},
 	} {
-		r, overrides := viewRequest("TABLE e"), map[string]string{}
-		var running *stored
-		if c.running != "" {
-			r.FormerEdition = c.running == forms040
-			running = planRequested(t, r)
+		if err := checkForms(planWith(c.topic, c.options).plan, old); !strings.Contains(fmt.Sprint(err), c.want) {
+			t.Errorf("%+v: got %v", c, err)
 		}
-		if c.flag != "" {
-			overrides[formsKey] = c.flag
-		}
-		if c.set != "" {
-			r.Text += `; SET "sql.forms" = ` + c.set
-		}
-		got := ""
-		err := c.choice.ask(r.Text, overrides, running, "--rebuild")
-		if err == nil {
-			got = planRequested(t, c.choice.apply(r)).forms()
-		}
-		if got != c.want || !strings.Contains(fmt.Sprint(err), c.refusal) {
-			t.Errorf("%+v: got %q and %v", c, got, err)
-		}
+	}
+	next := planWith("sums", asStrings)
+	keepReading(next.plan, old)
+	if next.has(func(o *planv1.Operator) bool { return readsRecords(o) && !hasOldForms(o) }) {
+		t.Error("an edit changes how the job reads its topic")
 	}
 }
 
-// Rule Q115.
-func TestFormerPlans_ListsCanBeEditedAndAmended(t *testing.T) {
-	const query = "SELECT k, jsonb_agg(at) AS times, string_agg(k::text, ','), jsonb_agg(DISTINCT to_jsonb(k)) FROM e GROUP BY 1"
-	wider := viewRequest(strings.Replace(query, " FROM", ", count(*) FROM", 1))
-	for _, former := range []bool{true, false} {
-		r := viewRequest(query)
-		r.FormerValues = former
-		base, view := planRequested(t, r), planRequested(t, wider)
-		script, err := compileFitting(t.Context(), viewRequest(query+" -- edited"), base.fitting())
-		if err != nil || !continues(script.Plan, base.plan) {
-			t.Errorf("former lists %v: the edited script does not continue its state: %v", former, err)
-		}
-		amended, err := plan.Amender{Same: sameState}.Amend(base.plan, closestPlans(t.Context(), wider, base, []*stored{view})[view])
-		if err != nil || amended.Caveat != "" {
-			t.Errorf("former lists %v: got %v and the caveat %q", former, err, amended.Caveat)
-		}
+func TestForms_OnlyThoseOfTodayCanBeAskedFor(t *testing.T) {
+	require.NoError(t, checkFormsOf(`SET "sql.forms" = '0.5.0'`))
+	if err := checkFormsOf(`SET "sql.forms" = '0.4.0'`); !strings.Contains(fmt.Sprint(err), "json.decimals") {
+		t.Errorf("got %v, want a refusal with the replacement", err)
 	}
 }

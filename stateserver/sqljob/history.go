@@ -1,6 +1,7 @@
 package sqljob
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,8 +10,12 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 )
 
@@ -38,37 +43,37 @@ func (x *submission) checkHistory(ctx context.Context, next *stored) error {
 	if err != nil || !overwrites && x.before == nil {
 		return err
 	}
-	topics, err := x.shortenedTopics(ctx, next)
-	if len(topics) > 0 && overwrites && !next.bounded() && !x.request.GetAcceptLoss() {
+	losses, err := x.losses(ctx, next)
+	if len(losses) > 0 && overwrites && !next.bounded() && !x.request.GetAcceptLoss() {
 		remedy := "write them to another view"
 		if x.before != nil && x.request.GetRebuild() {
 			remedy = "leave out --rebuild to keep the history, " + remedy
 		}
-		return fmt.Errorf("the topic %s is not read from its first offset, so new results would lack its older records; "+
-			"%s, or replace the present ones anyway with --rebuild --accept-loss", topics[0], remedy)
+		return fmt.Errorf("%s, so new results would lack its older records; "+
+			"%s, or replace the present ones anyway with --rebuild --accept-loss", losses[0], remedy)
 	}
-	for _, topic := range topics {
-		x.warnf("the topic %s is not read from its first offset, so the new results lack its older records", topic)
+	for _, loss := range losses {
+		x.warnf("%s, so the new results lack its older records", loss)
 	}
 	return err
 }
 
-// shortenedTopics returns the result of shortenedTopic for each source that has one.
-func (x *submission) shortenedTopics(ctx context.Context, s *stored) (topics []string, _ error) {
+// losses returns the result of `loss` for each source that has one.
+func (x *submission) losses(ctx context.Context, s *stored) (all []string, _ error) {
 	for _, o := range s.operators(readsRecords) {
-		topic, err := x.shortenedTopic(ctx, o)
+		loss, err := x.loss(ctx, o)
 		if err != nil {
 			return nil, fmt.Errorf("%s cannot be read, so the results stay as they are: %w", o.GetSource().GetRelations()[0].GetName(), err)
 		}
-		if topic != "" {
-			topics = append(topics, topic)
+		if loss != "" {
+			all = append(all, loss)
 		}
 	}
-	return topics, nil
+	return all, nil
 }
 
-// shortenedTopic returns a topic of a source that has lost its beginning, or "" if there is none.
-func (x *submission) shortenedTopic(ctx context.Context, o *planv1.Operator) (string, error) {
+// loss says why a source would not read all records that its topics have had, or returns "".
+func (x *submission) loss(ctx context.Context, o *planv1.Operator) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryLimit)
 	defer cancel()
 	src, err := openSource(ctx, x.node, x.response.Name, o, connector.Spec{})
@@ -79,15 +84,42 @@ func (x *submission) shortenedTopic(ctx context.Context, o *planv1.Operator) (st
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = fmt.Errorf("its server has not answered within %s; try again when it does", discoveryLimit)
 	}
-	for _, split := range splits {
-		if split.StartOffset > 0 && connectorOf(o).GetName() == "kafka" {
-			return split.Topic, err
-		}
+	if err != nil || connectorOf(o).GetName() != logical.Kafka {
+		return "", err
 	}
-	return "", err
+	read := lists.FlatMap(x.current.GetSubtasks(), (*holdfastv1.SubtaskDescription).GetPositions)
+	if loss := lossOf(splits, read); loss != "" || !slices.ContainsFunc(o.GetSource().GetRelations(), isEvents) {
+		return loss, nil
+	}
+	topics := sortedSet(lists.Map(splits, func(s source.Split) string { return s.Topic }))
+	topic, err := kafka.FirstCompacted(ctx, connectorOf(o).GetProperties(), topics, x.node.Connectors().Env)
+	if topic == "" {
+		return "", err
+	}
+	return fmt.Sprintf("the topic %s is compacted", topic), nil
 }
 
-// checkRecomputable returns why only the user may rebuild a job, or nil. checkHistory adds what only the sources can tell.
+// isEvents reports whether each record of a relation counts, and not only the last one of its key.
+func isEvents(r *planv1.Relation) bool { return !r.GetChanges() }
+
+// lossOf compares the partitions of topics with the positions that a job has reached. It says which topic lacks records, or returns "".
+func lossOf(splits []source.Split, read []*holdfastv1.Position) string {
+	for _, split := range splits {
+		id := split.Origin.TopicID
+		isOfAnother := func(p *holdfastv1.Position) bool {
+			return p.GetTopic() == split.Topic && p.GetNextOffset() > 0 && len(p.GetTopicId()) > 0 && id != [16]byte{} && !bytes.Equal(p.GetTopicId(), id[:])
+		}
+		switch {
+		case split.StartOffset > 0:
+			return fmt.Sprintf("the topic %s is not read from its first offset", split.Topic)
+		case slices.ContainsFunc(read, isOfAnother):
+			return fmt.Sprintf("the topic %s was deleted and created again", split.Topic)
+		}
+	}
+	return ""
+}
+
+// checkRecomputable returns why only the user may rebuild a job, or nil.
 func checkRecomputable(s *stored) error {
 	for _, r := range s.results() {
 		if !r.Owned {
@@ -98,8 +130,10 @@ func checkRecomputable(s *stored) error {
 		switch {
 		case o.GetLookup() != nil:
 			return errors.New("its lookup would join old events with today's rows; if that will do, submit the script with --rebuild")
-		case o.GetSource().GetConnector().GetName() == "filesystem":
+		case o.GetSource().GetConnector().GetName() == logical.Filesystem:
 			return errors.New("files that it has read may be gone; if they are all there, submit the script with --rebuild")
+		case readsRecords(o):
+			return errors.New("records that it has read may be gone from its topic; submit the script with --rebuild, which checks that")
 		}
 	}
 	return nil

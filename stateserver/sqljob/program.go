@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -43,7 +44,6 @@ func (s *Service) SubmitProgram(ctx context.Context, r *holdfastv1.SubmitRequest
 	x := &expansion{program: proto.CloneOf(r)}
 	x.submission = &submission{node: node, response: &holdfastv1.SubmitSqlResponse{Name: name}, catalog: &jobCatalog{table: node.Connectors(), job: name}}
 	defer x.catalog.close()
-	x.forms.node = s.cfg.Forms
 	if err := x.findEarlier(ctx); err != nil {
 		return nil, err
 	}
@@ -141,13 +141,10 @@ func (x *expansion) storedPlan(d *declared) (*stored, error) {
 }
 
 func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
-	earlier, _ := readQuery(x.continued, d.Uid) // a damaged plan has no defaults to keep
-	forms := x.forms
-	if err := forms.ask(d.text, nil, earlier, "`holdfast run --fresh`"); err != nil {
+	if err := checkFormsOf(d.text); err != nil {
 		return nil, err
 	}
-	request := plan.Request{Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program}
-	script, err := compileFitting(ctx, forms.apply(request), d.fitting(earlier))
+	script, err := plan.Compile(ctx, plan.Request{Text: d.text, Job: x.response.Name, Catalog: x.catalog, Program: &d.program})
 	if err != nil {
 		return nil, err
 	}
@@ -157,8 +154,12 @@ func (x *expansion) newPlan(ctx context.Context, d *declared) (*stored, error) {
 	if err := d.nameOperators(script.Plan); err != nil {
 		return nil, err
 	}
-	delete(script.Settings, formsKey)
-	return &stored{plan: script.Plan, script: &holdfastv1.SqlScript{Digest: d.digest(), Settings: script.Settings}}, x.checkChange(d, script.Plan)
+	delete(script.Settings, storedplan.FormsSetting)
+	next := &stored{plan: script.Plan, script: &holdfastv1.SqlScript{Digest: d.digest(), Settings: script.Settings}}
+	earlier, _ := readQuery(x.continued, d.Uid) // a damaged plan has nothing to keep
+	keepReading(next.plan, earlier)
+	d.keepPlan(next, earlier)
+	return next, x.checkChange(d, next.plan)
 }
 
 func (x *expansion) warn(d *declared, text string) {
@@ -185,17 +186,6 @@ func (d *declared) nameOperators(p *planv1.Plan) error {
 		}
 	}
 	return err
-}
-
-// fitting returns the test of compileFitting for the earlier plan of a query, which may be nil.
-func (d *declared) fitting(earlier *stored) func(*planv1.Plan) bool {
-	if earlier == nil {
-		return nil
-	}
-	return func(p *planv1.Plan) bool {
-		named := proto.CloneOf(p)
-		return d.nameOperators(named) == nil && continues(named, earlier.plan)
-	}
 }
 
 // drops reports whether the submission may discard the state of a query.

@@ -2,12 +2,10 @@ package sqljob
 
 import (
 	"errors"
-	"maps"
-	"regexp"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/sql/relational"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -20,7 +18,7 @@ func (*Service) CheckRollback(target, current *holdfastv1.JobSpec) error {
 	case a == nil || b == nil:
 	case !continues(a.plan, b.plan):
 		return errors.New("it has another query, whose state is gone; submit its script with --rebuild")
-	case hasBulk(current) && !hasBulk(target):
+	case storedplan.HasBulk(current.GetOperators()) && !storedplan.HasBulk(target.GetOperators()):
 		return errors.New("it cannot read the state that the job has stored since the upgrade; submit its script again, which keeps that state")
 	}
 	return nil
@@ -41,9 +39,7 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 		o.Description = ""
 		o.BulkLayouts = nil // they only add keys
 		dropRecordDetails(o)
-		if top := o.GetTop(); top.GetLayout() == relational.ImpliedTopLayout(o) {
-			top.Layout = planv1.TopLayout_TOP_LAYOUT_UNSPECIFIED // as in the plans of release 0.4.0
-		}
+		storedplan.UnnameTopLayout(o) // the uids of a program's query have a hash of the result
 		if s := o.GetSource(); s != nil {
 			s.Views, s.Assumptions = nil, nil
 		}
@@ -60,9 +56,7 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 		if t := o.GetSource().GetEventTime(); t != nil {
 			t.OutOfOrdernessMs = 0
 		}
-		maps.DeleteFunc(connectorOf(o).GetProperties(), func(key, _ string) bool {
-			return loginProperty.MatchString(key)
-		})
+		dropLogin(connectorOf(o).GetProperties())
 		for i, r := range o.GetSource().GetRelations() {
 			if onlyDirect(p, o, i) {
 				r.Columns = nil
@@ -92,9 +86,6 @@ func dropRecordDetails(o *planv1.Operator) {
 		delete(o.GetGate().GetConnector().GetProperties(), name)
 	}
 }
-
-// loginProperty matches the properties that say how to reach data, and not which data.
-var loginProperty = regexp.MustCompile(`^(url|username|password|ssl.*|sasl\..*|security\..*|bootstrap\.servers|.*timeout.*)$`)
 
 // onlyDirect reports whether only direct gates read a relation of a source.
 func onlyDirect(p *planv1.Plan, from *planv1.Operator, relation int) bool {

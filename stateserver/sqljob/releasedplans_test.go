@@ -12,10 +12,12 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgcatalog"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
@@ -53,19 +55,25 @@ func TestReleasedPlans_ContinueWithAnotherLogin(t *testing.T) {
 		require.NoError(t, json.Unmarshal(line, &job))
 		require.NoError(t, protojson.Unmarshal(job.Plan, released.plan))
 		released.plan.Session = db.Info().Session // the server's version and locale depend on the machine
-		r := plan.Request{Text: job.Script, Database: login, Catalog: openDatabase{db: db}, FormerEdition: released.hasFormerEdition()}
-		switch script, err := compileFitting(t.Context(), r, released.fitting()); {
-		case err != nil:
-			t.Errorf("%s is refused: %v", job.Script, err)
-		case !continues(script.Plan, released.plan):
-			t.Errorf("%s has the plan\n%v\nwant\n%v", job.Script, stateful(script.Plan), stateful(released.plan))
+		storedplan.NameTopLayouts(released.plan)
+		former := map[string]string{"url": "postgres://former@db/shop", "password": login["password"]}
+		released.script = &holdfastv1.SqlScript{Digest: digestOf(&holdfastv1.SubmitSqlRequest{Text: job.Script, Database: former})}
+		submit := func(text string) *stored {
+			script, err := plan.Compile(t.Context(), plan.Request{Text: text, Database: login, Catalog: openDatabase{db: db}})
+			require.NoError(t, err)
+			next := &stored{plan: script.Plan}
+			keepPlan(&holdfastv1.SubmitSqlRequest{Text: text, Database: login}, next, released)
+			return next
 		}
-		r.Text = strings.Replace(job.Script, "agg(DISTINCT ", "agg(", 1)
-		if r.Text == job.Script {
-			continue
+		next := submit(job.Script)
+		if !continues(next.plan, released.plan) {
+			t.Errorf("%s has the plan\n%v\nwant\n%v", job.Script, stateful(next.plan), stateful(released.plan))
 		}
-		if script, err := compileFitting(t.Context(), r, released.fitting()); err == nil && continues(script.Plan, released.plan) {
-			t.Errorf("%s continues the state of a list with DISTINCT", r.Text)
+		if next.has(func(o *planv1.Operator) bool { return reachedBy(o).GetProperties()["url"] == former["url"] }) {
+			t.Errorf("%s keeps its former login", job.Script)
+		}
+		if edited := strings.Replace(job.Script, "agg(DISTINCT ", "agg(", 1); edited != job.Script && continues(submit(edited).plan, released.plan) {
+			t.Errorf("%s continues the state of a list with DISTINCT", edited)
 		}
 	}
 }

@@ -71,7 +71,8 @@ func (x *submission) repair(ctx context.Context, old *stored, t supervisor.Troub
 		continued = nil
 	}
 	if x.request.GetText() != "" {
-		if next, err = x.compileKeepingModes(ctx, old, continued); next == nil {
+		x.kept = old.keptViews()
+		if next, err = x.compile(ctx, continued); next == nil {
 			return false, err
 		}
 		next.script.Digest = old.script.Digest
@@ -131,20 +132,7 @@ func sameSources(a, b *stored) bool {
 
 // requestOf returns the request that has given a stored plan. Its text is empty if the job has not kept enough of the script.
 func requestOf(name string, s *stored) *holdfastv1.SubmitSqlRequest {
-	r := &holdfastv1.SubmitSqlRequest{
+	return &holdfastv1.SubmitSqlRequest{
 		Name: name, Text: s.script.GetText(), Database: s.script.GetDatabase(), Directory: s.script.GetDirectory(), Settings: s.script.GetOverrides(),
 	}
-	if r.Text != "" || s.script.GetDefinitions() == "" || checkRecomputable(s) != nil {
-		return r
-	}
-	// Release 0.4.0 has stored only the definitions of views. They suffice for a script that declares no server.
-	database := connectorOf(s.operators(writesDatabase)[0]).GetProperties()
-	isElsewhere := func(o *planv1.Operator) bool {
-		return connectorOf(o) != nil && !maps.Equal(connectorOf(o).GetProperties(), database)
-	}
-	if !s.has(isElsewhere) {
-		r.Database = database
-		r.Text = fmt.Sprintf("SET TIME ZONE '%s';\n%s", strings.ReplaceAll(s.plan.GetSession().GetTimeZone(), "'", "''"), s.script.GetDefinitions())
-	}
-	return r
 }

@@ -40,6 +40,9 @@ func (x *submission) planAlone(ctx context.Context, r *holdfastv1.SubmitSqlReque
 	if err != nil {
 		return nil, err
 	}
+	if !r.GetRebuild() {
+		keepReading(script.Plan, x.before)
+	}
 	return &stored{plan: script.Plan}, nil
 }
 

@@ -73,7 +73,7 @@ func (s *scriptViews) plan(ctx context.Context, v pgdeclare.View, _ []*planv1.Pl
 	}
 	err = s.k.withSubmission(ctx, func(ctx context.Context, x *submission) error {
 		x.repairs = true
-		x.keepsModes = s.k.keepsMode(v)
+		x.kept = s.k.keptOf(v)
 		one, err := x.planAlone(ctx, x.request, s.statements[v.ID])
 		if err != nil {
 			return err
@@ -81,7 +81,7 @@ func (s *scriptViews) plan(ctx context.Context, v pgdeclare.View, _ []*planv1.Pl
 		if x.lacksView(ctx, one, true) {
 			return errDropped
 		}
-		if err := cmp.Or(checkRecomputable(one), x.checkHistory(ctx, one)); err != nil {
+		if err := checkRecomputable(one); err != nil {
 			return manualRebuild{err}
 		}
 		a = plan.Addition{Plan: one.plan, Build: &planv1.Build{}}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 
 	"google.golang.org/protobuf/proto"
@@ -48,11 +47,8 @@ func (x *submission) serve(ctx context.Context) error {
 
 func (x *submission) checkServing(ctx context.Context) error {
 	r := x.request
-	switch {
-	case r.GetText() != "" || r.GetName() == "" || len(r.GetDatabase()) == 0 || r.GetSettings()[savepointKey] != "":
+	if r.GetText() != "" || r.GetName() == "" || len(r.GetDatabase()) == 0 || r.GetSettings()[savepointKey] != "" {
 		return errors.New("serve takes a name and a database, and neither a script nor a savepoint")
-	case r.GetSettings()[formsKey] != "":
-		return fmt.Errorf("%s applies to topics and files, which served views do not have; remove the setting", formsKey)
 	}
 	_, err := readSettings(nil, r.GetSettings())
 	return cmp.Or(err, checkSecrets(r.GetDatabase()), x.catalog.authorizeDatabase(ctx, r.GetDatabase(), true))

@@ -111,7 +111,7 @@ func (s *servedViews) plan(ctx context.Context, v pgdeclare.View, beside []*plan
 	if s.registry() == nil {
 		return plan.Addition{}, errAway
 	}
-	s.declared.FormerModes = s.k.keepsMode(v)
+	s.declared.Kept = s.k.keptOf(v)
 	a, err := s.declared.Plan(ctx, v, beside)
 	if err != nil {
 		return a, err

@@ -52,9 +52,7 @@ type Config struct {
 	Node func() Node
 	// NoWorkers leaves the operators to other nodes.
 	NoWorkers bool
-	// Forms is the default of the setting sql.forms for new jobs. It may be empty.
-	Forms  string
-	Logger *slog.Logger
+	Logger    *slog.Logger
 }
 
 // Service is the SQL of one node.

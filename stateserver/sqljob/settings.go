@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/job"
 	"github.com/holdfast-io/holdfast/internal/flinkunits"
 	"github.com/holdfast-io/holdfast/internal/migration"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
@@ -45,7 +46,7 @@ var defaultSettings = map[string]string{
 
 // ownKeys has the settings that programs do not have. The planner has checked the mode and the time to live.
 var ownKeys = []string{
-	maxPairsKey, independentKey, delegateTimeoutKey, shareKey, intervalKey, timeoutKey, keepHistoryKey, formsKey, letterPathKey,
+	maxPairsKey, independentKey, delegateTimeoutKey, shareKey, intervalKey, timeoutKey, keepHistoryKey, storedplan.FormsSetting, letterPathKey,
 	bind.ModeSetting, bind.TimeToLiveSetting, postgres.Confirmation, postgres.DumpsConfirmation,
 }
 

@@ -93,7 +93,6 @@ func (s *slots) addPlan(ctx context.Context, cfg *slot.Config, programs sqltask.
 	}
 	letters := given.deadLetters(s.spec.GetName())
 	given.options.Columns, _ = plan.Emitted(found.plan) // without them, errors and letters name no columns
-	nameImpliedLayouts(s.spec, found.plan)
 	cfg.WorkingCopyBytes = max(cfg.WorkingCopyBytes, given.workingCopyBytes(found.plan))
 	cfg.DirtyBytes = cfg.WorkingCopyBytes / 2
 	cfg.FlushDelay = given.FlushDelay

@@ -13,6 +13,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/givensource"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -30,7 +31,9 @@ func (x *submission) requestFor(ctx context.Context, s, earlier *stored) (*holdf
 	}
 	x.response.Warnings = append(x.response.Warnings, given.notes...)
 	s.script.Overrides = maps.Clone(x.request.GetSettings())
-	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool { return strings.HasPrefix(key, recoveryPrefix) || key == formsKey })
+	maps.DeleteFunc(s.script.Overrides, func(key, _ string) bool {
+		return strings.HasPrefix(key, recoveryPrefix) || key == storedplan.FormsSetting
+	})
 	r := &holdfastv1.SubmitRequest{
 		Spec: given.SpecWithoutOperators(x.response.Name), SubmissionId: x.request.GetRequestId(), Restore: given.Restore,
 		Release: x.releaseOf(s.script), TakesPartitioner: true, DefaultIncremental: !given.IncrementalSet, Fresh: earlier == nil && x.current != nil,
@@ -38,7 +41,7 @@ func (x *submission) requestFor(ctx context.Context, s, earlier *stored) (*holdf
 	if c := r.Spec.Checkpoint; c != nil {
 		c.IntervalMs = max(c.IntervalMs, uint64(s.idleInterval().Milliseconds()))
 	}
-	running := x.chooseLayouts(r.Release, s.plan)
+	x.chooseLayouts(r.Release, s)
 	if err := graphOf(r.Spec, s, uint32(given.Parallelism), x.node.Link().ClusterVersion()); err != nil {
 		return nil, err
 	}
@@ -47,7 +50,7 @@ func (x *submission) requestFor(ctx context.Context, s, earlier *stored) (*holdf
 		if relational.Single(planned) {
 			r.OwnParallelism = append(r.OwnParallelism, o.Uid)
 		}
-		if relational.HasBulkSnapshot(running.Operators[i]) {
+		if relational.HasBulkSnapshot(planned) {
 			o.OperatorStates = append(o.OperatorStates, unionState(sqltask.BulkState))
 		}
 		if err := cmp.Or(x.describeSource(ctx, planned, o), x.describeSink(ctx, planned, o), x.authorizeDelegate(ctx, planned)); err != nil {

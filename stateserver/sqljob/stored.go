@@ -7,6 +7,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -19,6 +20,9 @@ type stored struct {
 	script *holdfastv1.SqlScript
 	// keyGroups is the maximum parallelism with which the plan has run.
 	keyGroups uint32
+	// `written` has the parts as the job has them, before their migration. A job that is submitted again must repeat those to join itself.
+	// It is nil for a plan that is new or has changed.
+	written []*holdfastv1.SqlOperator
 }
 
 // readStored returns nil if the operators are not those of a SQL job.
@@ -43,10 +47,12 @@ func readQuery(operators []*holdfastv1.Operator, query string) (*stored, error) 
 		err = errors.Join(err, proto.Unmarshal(o.GetSql().GetPlan(), part))
 		part.Description = o.GetSql().GetDescription()
 		s.plan.Operators = append(s.plan.Operators, part)
+		s.written = append(s.written, o.GetSql())
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the stored plan: %w", err)
 	}
+	storedplan.Migrate(s.plan, s.script, operators)
 	return s, nil
 }
 
@@ -55,6 +61,13 @@ var marshal = proto.MarshalOptions{Deterministic: true}.Marshal
 
 // part returns the share of operator i.
 func (s *stored) part(i int) (_ *holdfastv1.SqlOperator, err error) {
+	if s.written != nil {
+		part := proto.CloneOf(s.written[i])
+		if part.Script != nil {
+			part.Script.Overrides = s.script.GetOverrides()
+		}
+		return part, nil
+	}
 	o := proto.CloneOf(s.plan.GetOperators()[i])
 	part := &holdfastv1.SqlOperator{Description: o.GetDescription()}
 	o.Description = ""

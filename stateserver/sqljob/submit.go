@@ -11,6 +11,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/value"
@@ -33,11 +34,10 @@ type submission struct {
 	found, before *stored
 	// `repairs` is set if the current job is replaced although its script is the same. `unasked` is set if the leader submits by itself.
 	repairs, unasked bool
-	forms            formsChoice
 	// `confirms` is set if the user has confirmed that the subscribers are ready, and confirmsDumps likewise for the dumps.
 	confirms, confirmsDumps bool
-	// keepsModes is set while views are planned by the rules of release 0.5.0.
-	keepsModes bool
+	// `kept` is nil unless views are planned for a repair.
+	kept keptViews
 	// `grafts` is set if the new plan continues a part of the current one. `added` then has the plan of each new view of a script.
 	grafts bool
 	added  []*stored
@@ -55,7 +55,6 @@ func (s *Service) Submit(ctx context.Context, r *holdfastv1.SubmitSqlRequest) (_
 		return nil, err
 	}
 	defer x.close()
-	x.forms.node = s.cfg.Forms
 	if name, err = x.qualifiedName(ctx); name != "" {
 		qualified := proto.CloneOf(r)
 		qualified.Name = name
@@ -91,11 +90,9 @@ func newSubmission(ctx context.Context, node Node, r *holdfastv1.SubmitSqlReques
 	if err != nil && !r.GetRebuild() && !r.GetRemove() { // a job with a damaged plan can be replaced or removed
 		return nil, refuse(err, "")
 	}
-	x.forms.ended = x.found.forms()
 	if x.found != nil && (x.alive() || x.keepsState(x.current) && !x.found.bounded() && x.found.terminal() == nil) {
 		x.before = x.found
 	}
-	x.forms.kept = x.before.forms()
 	return x, nil
 }
 
@@ -123,16 +120,13 @@ func (x *submission) run(ctx context.Context) error {
 		x.answer(x.found, x.current.GetSummary().GetJobId())
 		return nil
 	}
-	if err := x.checkOrigin(); err != nil {
+	if err := cmp.Or(x.checkOrigin(), storedplan.CheckForms(x.request.GetSettings()[storedplan.FormsSetting])); err != nil {
 		return err
 	}
 	if x.request.GetServe() {
 		return x.serve(ctx)
 	}
 	earlier, err := x.earlier(ctx)
-	if err == nil {
-		err = x.forms.ask(x.request.GetText(), x.request.GetSettings(), earlier, "--rebuild")
-	}
 	if err != nil {
 		return err
 	}
@@ -142,26 +136,36 @@ func (x *submission) run(ctx context.Context) error {
 	case isSame:
 		return x.submit(ctx, earlier, earlier)
 	}
+	if err := checkFormsOf(x.request.GetText()); err != nil {
+		return err
+	}
 	next, err := x.compile(ctx, earlier)
 	if next == nil {
 		return err
 	}
-	if err := x.graftScript(ctx, next, earlier); err != nil {
-		return err
+	if !keepPlan(x.request, next, earlier) {
+		if err := x.graftScript(ctx, next, earlier); err != nil {
+			return err
+		}
+	}
+	if !x.request.GetRebuild() || !x.request.GetAcceptLoss() {
+		if err := checkForms(next.plan, cmp.Or(earlier, x.found)); err != nil {
+			return err
+		}
 	}
 	return x.submit(ctx, next, earlier)
 }
 
 func (x *submission) planRequest(r *holdfastv1.SubmitSqlRequest) plan.Request {
-	return x.forms.apply(plan.Request{
+	return plan.Request{
 		Text: r.GetText(), Job: x.response.Name, Database: r.GetDatabase(), Directory: r.GetDirectory(), Catalog: x.catalog, Mode: r.GetSettings()[bind.ModeSetting],
-		Overrides: r.GetSettings(), FormerModes: x.keepsModes,
-	})
+		Overrides: r.GetSettings(), Kept: x.kept,
+	}
 }
 
 // compile plans the script, for the state of `earlier` unless that is nil. It returns no plan for EXPLAIN and DROP, which it runs.
 func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, error) {
-	script, err := compileFitting(ctx, x.planRequest(x.request), earlier.fitting())
+	script, err := plan.Compile(ctx, x.planRequest(x.request))
 	if err != nil {
 		return nil, err
 	}
@@ -173,7 +177,7 @@ func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, err
 	case script.Plan == nil:
 		return nil, x.drop(ctx, script.Drop)
 	}
-	delete(script.Settings, formsKey)
+	delete(script.Settings, storedplan.FormsSetting)
 	delete(script.Settings, postgres.Confirmation)
 	delete(script.Settings, postgres.DumpsConfirmation)
 	kept := &holdfastv1.SqlScript{Digest: digestOf(x.request), Settings: script.Settings, Definitions: x.definitionsOf(x.request.GetText(), script.Plan)}
@@ -188,6 +192,7 @@ func (x *submission) compile(ctx context.Context, earlier *stored) (*stored, err
 	if err != nil {
 		return nil, err
 	}
+	keepReading(s.plan, earlier)
 	return s, nil
 }
 

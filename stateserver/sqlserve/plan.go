@@ -60,7 +60,7 @@ func (s *Views) planWithInputs(ctx context.Context, db catalog.Database, v pgdec
 		return input.Problem == "" && input.Mode != bind.Recomputed && !input.IsOnDemand && input.Owner == v.Owner && maps.Equal(input.Settings, v.Settings)
 	})
 	only := pgcatalog.Only{Served: db, NoFiles: refusal.Unsupported(-1, "a function with the name of one that reads files", "")}
-	return plan.CompileStacked(ctx, plan.Request{Database: s.Database, Catalog: only, Mode: v.Mode, FormerModes: s.FormerModes}, lists.Map(parts, statementOf))
+	return plan.CompileStacked(ctx, plan.Request{Database: s.Database, Catalog: only, Mode: v.Mode, Kept: s.Kept}, lists.Map(parts, statementOf))
 }
 
 // statementOf returns the statement of a view. It has no text of a user, apart from quoted names.

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/sql/bind"
+	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
@@ -21,8 +23,8 @@ type Views struct {
 	// Database has the properties of the connector.
 	Database map[string]string
 	Env      *connector.Env
-	// FormerModes is as in the planner's request.
-	FormerModes bool
+	// Kept is as in the planner's request.
+	Kept map[catalog.Name]bind.Kept
 	// `listed` has the views of the last List by their ids.
 	listed map[string]pgdeclare.View
 }

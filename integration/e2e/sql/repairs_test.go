@@ -3,7 +3,9 @@
 package sql
 
 import (
+	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -31,12 +33,14 @@ func TestRepair_NeverLosesTheHistoryOfATopic(t *testing.T) {
 	r.submit("total", script)
 	r.await("the sum", "SELECT sum = 7 FROM total")
 	r.db.Query(t, tamper)
+	r.awaitStatus("altered", "--rebuild")
+	r.submit("total", script, "--rebuild")
 	r.await("a rebuild from the whole topic", "SELECT sum = 7 FROM total")
 
 	_, err := kadm.NewClient(k.Client()).DeleteRecords(t.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: 2}}})
 	require.NoError(t, err)
 	r.db.Query(t, tamper)
-	r.awaitStatus("altered", "--accept-loss")
+	r.awaitStatus("altered", "--rebuild")
 	r.refuses("--accept-loss", r.command("total", script, "--rebuild")...)
 	produce(t, k, topic, `{"n":8}`)
 	r.await("the sum from the job's state", "SELECT sum = 15 FROM total")
@@ -45,6 +49,39 @@ func TestRepair_NeverLosesTheHistoryOfATopic(t *testing.T) {
 	r.submit("total", script, "--rebuild", "--accept-loss")
 	r.await("the sum of the remaining records", "SELECT sum = 12 FROM total")
 	r.awaitStatus("current", "")
+}
+
+// Both topics begin at offset 0, and yet lack records.
+func TestRebuild_NoticesACompactedOrRecreatedTopic(t *testing.T) {
+	t.Parallel()
+	k := kafka.Shared(t)
+	r := newRigWith(t, harness.Options{Size: 1})
+	topic, admin := k.Topic("clicks", 1), kadm.NewClient(k.Client())
+	produce(t, k, topic, `{"n":1}`, `{"n":2}`)
+	script := fmt.Sprintf(`CREATE SERVER bus FOREIGN DATA WRAPPER kafka OPTIONS ("bootstrap.servers" '%s');
+		CREATE FOREIGN TABLE clicks (n int) SERVER bus OPTIONS (topic '%s'); CREATE MATERIALIZED VIEW total AS SELECT sum(n) FROM clicks`, k.Bootstrap, topic)
+	r.refuses("json.decimals", r.command("total", script, "--set", "sql.forms=0.4.0")...)
+	r.submit("total", script)
+	r.await("the sum", "SELECT sum = 3 FROM total")
+	_, err := admin.AlterTopicConfigs(t.Context(), []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, topic)
+	require.NoError(t, err)
+	r.cluster.Until("the new policy", func() error {
+		configs, err := admin.DescribeTopicConfigs(t.Context(), topic)
+		if err == nil && !slices.ContainsFunc(configs[0].Configs, func(c kadm.Config) bool { return c.MaybeValue() == "compact" }) {
+			err = errors.New("the topic is not compacted")
+		}
+		return err
+	})
+	r.refuses("is compacted", r.command("total", script, "--rebuild")...)
+
+	r.cluster.CommandLine().Must("cancel", "total")
+	_, err = admin.DeleteTopic(t.Context(), topic)
+	require.NoError(t, err)
+	r.cluster.Until("the new topic", func() error {
+		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, topic)
+		return err
+	})
+	r.refuses("created again", r.command("total", script, "--rebuild")...)
 }
 
 // Q36

@@ -57,9 +57,6 @@ func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err err
 	if s.picked.call == call && args[0].Type.Kind != planv1.Kind_KIND_ARRAY {
 		expr.Pick(a.call)
 		parts = slices.Insert(parts, 0, s.picked.index)
-		if s.request.FormerValues { // the subscript was an argument, and so a key of DISTINCT
-			args = slices.Concat(parts[:1], args)
-		}
 	}
 	a.origins = logical.Map(args, typed)
 	for i, e := range keys {
@@ -90,7 +87,7 @@ func (s scope) collection(name string, call *ast.FuncCall) (a aggregate, err err
 // distinctKey returns the sort key for an argument of a list with DISTINCT, which PostgreSQL sorts (rule Q57).
 func (s scope) distinctKey(e *planv1.Expr, offset int32) (*planv1.Expr, error) {
 	switch err := s.scalar.CheckEquality(e.Type, offset); {
-	case err != nil || e.GetConstant() != nil || s.request.FormerValues:
+	case err != nil || e.GetConstant() != nil:
 		return e, err
 	case e.Type.Kind == planv1.Kind_KIND_JSONB && expr.CheckOrder(s.scalar.Session, value.TypeOf(planv1.Kind_KIND_TEXT)) == nil:
 		return logical.Apply("jsonb_order", e), nil

@@ -34,18 +34,15 @@ type delegator struct {
 	queries map[[2]string]*queryFunction
 }
 
-// openDelegation lets the script's database compute. Nodes of release 0.5.0 have it print its answers under the plan's settings.
+// openDelegation lets the script's database compute.
 func (b *binder) openDelegation() {
-	session := b.scalar.Session
-	printsOtherwise := !session.ISODates || session.IntervalStyle != "postgres" || session.RoundsFloats
-	if b.home == nil || printsOtherwise && b.request.FormerModes {
+	if b.home == nil {
 		return
 	}
 	database, ok := b.home.database.(catalog.Computer)
 	if !ok {
 		return
 	}
-	b.script.HasWiderRules = b.script.HasWiderRules || printsOtherwise
 	stored := map[string]string{}
 	maps.Copy(stored, b.home.database.Info().Settings)
 	stored["TimeZone"] = cmp.Or(b.script.Session.TimeZone, "UTC")

@@ -7,7 +7,6 @@ import (
 	"github.com/sqlc-dev/oliphant/ast"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/sql/bind/scalar"
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
@@ -28,7 +27,7 @@ func (s scope) pickedElement(n *ast.A_Indirection) (*planv1.Expr, error) {
 	if call == nil || builtinName(call) != "array_agg" || len(n.Indirection) > 1 || subscript == nil || subscript.IsSlice {
 		return nil, nil
 	}
-	s.picked = subscripted{call, s.pickedIndex(subscript.Uidx)}
+	s.picked = subscripted{call, pickedIndex(subscript.Uidx)}
 	if s.picked.index == nil {
 		return nil, nil
 	}
@@ -44,26 +43,12 @@ func (s scope) pickedElement(n *ast.A_Indirection) (*planv1.Expr, error) {
 	return e, nil
 }
 
-// pickedIndex returns a subscript that is an integer, or nil. Release 0.4.0 took any constant expression.
-func (s scope) pickedIndex(n *ast.Node) *planv1.Expr {
-	integer := value.TypeOf(planv1.Kind_KIND_INT4)
+// pickedIndex returns a subscript that is an integer, or nil.
+func pickedIndex(n *ast.Node) *planv1.Expr {
 	if index := n.GetAConst().GetIval(); index != nil {
-		return expr.Constant(value.Int(int64(index.Ival)), integer)
+		return expr.Constant(value.Int(int64(index.Ival)), value.TypeOf(planv1.Kind_KIND_INT4))
 	}
-	if !s.request.FormerValues {
-		return nil
-	}
-	e, err := s.bind(n)
-	if err == nil {
-		e, err = s.convert(e, integer, scalar.Implicit, -1)
-	}
-	if err != nil { // the subscript is bound again as that of an array, which reports the error
-		return nil
-	}
-	if _, constant := expr.ConstantValue(e); !constant {
-		return nil
-	}
-	return e
+	return nil
 }
 
 // alignLists gives all lists of a group the same last sort key, so that they agree on the order of tied rows (rule Q57).
@@ -76,7 +61,7 @@ func (s *selection) alignLists() {
 			logical.Intern(&elements, a.argument)
 		}
 	}
-	if len(elements) < 2 || s.request.FormerValues {
+	if len(elements) < 2 {
 		return
 	}
 	key := logical.Apply("tiebreaker", elements...)

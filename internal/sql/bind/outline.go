@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 
 	"github.com/sqlc-dev/oliphant/ast"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/holdfast-io/holdfast/internal/jobname"
 )
@@ -81,4 +84,40 @@ func JobName(table string) string {
 		return '_'
 	}, table)
 	return fmt.Sprintf("%s-%08x", replaced, crc32.ChecksumIEEE([]byte(table)))
+}
+
+// Equivalent reports whether two scripts differ only in their layout and comments, and in the options and settings that are ignored.
+func Equivalent(a, b string, ignores func(name string) bool) bool {
+	essence := func(script string) (all []*ast.Node) {
+		statements, _ := parse(script) // Bind reports the errors
+		for _, s := range statements {
+			if set := s.Stmt.GetVariableSetStmt(); set == nil || !ignores(set.Name) {
+				visitNodes(s.Stmt, func(node any) { dropInessentials(node.(proto.Message), ignores) })
+				all = append(all, s.Stmt)
+			}
+		}
+		return all
+	}
+	first := essence(a)
+	return len(first) > 0 && slices.EqualFunc(first, essence(b), func(x, y *ast.Node) bool { return proto.Equal(x, y) })
+}
+
+// dropInessentials removes the positions of a node, and the ignored options of a server, a user mapping or a foreign table.
+func dropInessentials(node proto.Message, ignores func(name string) bool) {
+	isIgnored := func(option *ast.Node) bool { return ignores(option.GetDefElem().GetDefname()) }
+	switch n := node.(type) {
+	case *ast.CreateForeignServerStmt:
+		n.Options = slices.DeleteFunc(n.Options, isIgnored)
+	case *ast.CreateUserMappingStmt:
+		n.Options = slices.DeleteFunc(n.Options, isIgnored)
+	case *ast.CreateForeignTableStmt:
+		n.Options = slices.DeleteFunc(n.Options, isIgnored)
+	}
+	m := node.ProtoReflect()
+	m.Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
+		if name := string(f.Name()); strings.HasSuffix(name, "location") || strings.HasSuffix(name, "list_start") || strings.HasSuffix(name, "list_end") {
+			m.Clear(f)
+		}
+		return true
+	})
 }

@@ -15,12 +15,11 @@ const maxPartitions = 128
 // declared. Nothing would plan the query of a program again for a new partition.
 func (b *binder) readsPartitions(t *foreignTable) bool {
 	isDeclared := len(t.options) > 0 || t.option("emit") == "inserts"
-	return len(t.Partitions) > 0 && !t.NeedsSetUp && !isDeclared && b.request.Program == nil && !b.request.FormerModes
+	return len(t.Partitions) > 0 && !t.NeedsSetUp && !isDeclared && b.request.Program == nil
 }
 
 // partitionRows is tableRows for such a table.
 func (b *binder) partitionRows(t *foreignTable, name tableName, only bool, offset int32) (*relation, error) {
-	b.script.HasWiderRules = true
 	q := &query{names: namesOf(t.Columns)}
 	branches, err := b.appendPartitions(nil, t, q.names, offset)
 	if err != nil {

@@ -113,7 +113,6 @@ func (b *binder) rowsOf(c *queryCall) (*relation, error) {
 		}
 	}
 	b.script.InlinesQueries = true
-	b.script.HasWiderRules = true
 	return r, nil
 }
 

@@ -35,7 +35,7 @@ type queryFunction struct {
 func (s scope) soleFunction(call *ast.FuncCall) (*meaning, *catalog.Object, error) {
 	isBuiltIn := s.env.server != nil && len(call.GetFuncname()) == 1 || scalar.IsFunction(builtinName(call)) || scalar.IsAggregate(builtinName(call))
 	isOwn := s.env.server == nil && s.functions[builtinName(call)] != nil
-	if call == nil || isBuiltIn || isOwn || !s.delegates() || s.request.FormerModes || s.clause == inFunction {
+	if call == nil || isBuiltIn || isOwn || !s.delegates() || s.clause == inFunction {
 		return nil, nil, nil
 	}
 	m, err := s.delegator.lookUp(s.ctx, objectNamed(planv1.UseKind_USE_KIND_FUNCTION, "", words(call.Funcname)...))

@@ -92,7 +92,7 @@ func (b *binder) recomputedView(into *ast.IntoClause) (*query, error) {
 
 func (b *binder) addQuery(name tableName, q catalog.Query, d *catalog.Description) error {
 	all := b.recomputing.Recomputation
-	planned := &planv1.Query{Text: q.Text, Reasons: b.request.Reasons[b.offset].Messages(), WiderRules: !b.request.FormerModes}
+	planned := &planv1.Query{Text: q.Text, Reasons: b.request.Reasons[b.offset].Messages(), WiderRules: b.kept(name).Reason == ""}
 	all.Queries = append(all.Queries, planned)
 	for _, statement := range q.Setup {
 		if !slices.Contains(all.Definitions, statement) {

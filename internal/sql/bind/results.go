@@ -112,15 +112,18 @@ func (b *binder) createMaterializedView(s *ast.CreateTableAsStmt) error {
 	}
 	q.node.AddReader()
 	q.materialized = true
-	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location, Statement: b.offset})
+	return b.addOutput(&logical.Output{Query: q.node, Table: to, Owned: true, Offset: v.Location, Surrogate: b.kept(name).Surrogate && !b.request.TablesExist})
 }
 
 // queryOf binds the query of a materialized view in the view's mode.
 func (b *binder) queryOf(s *ast.CreateTableAsStmt) (*query, error) {
 	mode, err := b.modeOf(s.Into)
+	kept := b.kept(b.qualify(s.Into.Rel.Schemaname, s.Into.Rel.Relname))
 	switch reason := b.request.Reasons[b.offset]; {
 	case err != nil:
 		return nil, err
+	case reason == nil && kept.Reason != "":
+		return nil, refusal.At(s.Into.Rel.Location, notSupported, "%s", kept.Reason)
 	case reason == nil && mode == Recomputed:
 		return nil, refusal.At(s.Into.Rel.Location, notSupported, "the mode recomputed was demanded")
 	case reason == nil:

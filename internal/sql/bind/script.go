@@ -45,20 +45,24 @@ type Request struct {
 	Only int
 	// TablesExist is set if the database has created the tables of the views, so that no job is their owner.
 	TablesExist bool
-	// FormerEdition is set if topics and files have the defaults of release 0.4.0 (rule Q103).
-	FormerEdition bool
-	// FormerPlan asks for the joins and the local windows of release 0.4.0 (rule Q115).
-	FormerPlan bool
-	// FormerValues asks for the lists of release 0.4.0, and passes a database's arrays and json on as text (rule Q115).
-	FormerValues bool
-	// FormerInference gives the columns of read_csv and the like the types that release 0.4.0 inferred.
-	FormerInference bool
-	// FormerModes makes only those views incremental that release 0.5.0 did, and plans events as it did (rule Q133).
-	FormerModes bool
+	// Kept has what the views keep of a plan that is repaired. It may be nil.
+	Kept map[catalog.Name]Kept
 	// FollowsClock lets the time of processing stand for event time, in each table that allows it (rule Q172).
 	FollowsClock bool
 	// Overrides has the settings that take the place of the script's.
 	Overrides map[string]string
+}
+
+// Kept is what a repair leaves as it is in a materialized view, although a new job might choose otherwise (rule Q133).
+type Kept struct {
+	// Reason says why the database recomputes the view. If it is empty, the view may become incremental.
+	Reason string
+	// Surrogate is set if the view's table has a surrogate key.
+	Surrogate bool
+}
+
+func (b *binder) kept(view tableName) Kept {
+	return b.request.Kept[catalog.Name{Schema: view.schema, Name: view.name}]
 }
 
 // Script is what the statements of a script ask for. It has either Outputs or Drop.
@@ -80,12 +84,6 @@ type Script struct {
 	Obstacles *Obstacles
 	// InlinesQueries is set if the script has the query of a database's function in place of a call.
 	InlinesQueries bool
-	// HasWiderRules is set if the script may depend on rules Q130 to Q132, which Request.FormerModes turns off.
-	HasWiderRules bool
-	// FormerPlan is as in the Request.
-	FormerPlan bool
-	// FormerEvents is set if a script that release 0.5.0 accepted must get the operators and keys of that release.
-	FormerEvents bool
 	// MayFollowClock is set if Request.FollowsClock applies to any table that the script reads.
 	MayFollowClock bool
 	// TimeToLive is 0 if operators keep their state for ever.
@@ -164,12 +162,11 @@ func newBinder(ctx context.Context, r Request) (*binder, []*ast.RawStmt, error) 
 		return nil, nil, err
 	}
 	b := &binder{
-		ctx: ctx, request: r, script: Script{Session: &planv1.Session{}, Settings: map[string]string{}, FormerPlan: r.FormerPlan},
+		ctx: ctx, request: r, script: Script{Session: &planv1.Session{}, Settings: map[string]string{}},
 		servers: map[string]*server{}, tables: map[tableName]*foreignTable{}, views: map[tableName]*query{},
 		functions: map[string]*function{}, files: map[string]*foreignTable{}, sinks: map[string]*logical.Endpoint{},
 		refused: map[tableName]*refusedView{},
 	}
-	b.script.FormerEvents = r.FormerModes || r.FormerPlan
 	b.scalar.Uses = &scalar.Uses{}
 	if err := b.openSession(); err != nil {
 		return nil, nil, err

@@ -37,7 +37,7 @@ func (b *binder) sinkOf(t *foreignTable, columns []*planv1.Column, offset int32)
 	default:
 		to.Endpoint = b.fileEndpoint(t.properties("source."))
 		to.Columns = logical.Map(columns, proto.CloneOf)
-		b.chooseDecimals(t, to.Columns, t.option("format"))
+		chooseDecimals(t, to.Columns, t.option("format"))
 		err = checkFiles(t, offset)
 	}
 	if err := cmp.Or(checkWritable(t, columns, offset), err); err != nil {

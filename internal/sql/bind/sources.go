@@ -110,7 +110,7 @@ func (b *binder) fileSource(t *foreignTable, offset int32) (*logical.Endpoint, e
 
 func (b *binder) fileEndpoint(properties map[string]string) *logical.Endpoint {
 	b.setDefaultZone(properties)
-	return &logical.Endpoint{Connector: logical.Filesystem, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties, Edition: b.edition()}
+	return &logical.Endpoint{Connector: logical.Filesystem, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties, Edition: catalog.Edition}
 }
 
 func (b *binder) setDefaultZone(properties map[string]string) {
@@ -194,19 +194,11 @@ func (b *binder) inferColumns(t *foreignTable, offset int32) error {
 	if header, err := strconv.ParseBool(t.option("csv.header")); err == nil && !header {
 		return refusal.Unsupported(offset, "inferring columns without a header", "declare the columns with CREATE FOREIGN TABLE")
 	}
-	files := &planv1.Connector{Name: logical.Filesystem, Topics: from.Topics, Properties: from.Endpoint.Properties, Edition: b.inferenceEdition()}
+	files := &planv1.Connector{Name: logical.Filesystem, Topics: from.Topics, Properties: from.Endpoint.Properties}
 	if t.Columns, err = b.request.Catalog.FileColumns(b.ctx, files); err != nil {
 		return fmt.Errorf("%s(%.200q): %w", t.Name, t.option("path"), err)
 	}
 	from.Columns = t.Columns
 	from.Name = filepath.Base(t.option("path"))
 	return nil
-}
-
-// inferenceEdition returns the edition by whose rules the catalog infers the columns of files.
-func (b *binder) inferenceEdition() uint32 {
-	if b.request.FormerInference {
-		return 0
-	}
-	return catalog.Edition
 }

@@ -14,7 +14,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/expr"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	"github.com/holdfast-io/holdfast/internal/sql/refusal"
-	"github.com/holdfast-io/holdfast/internal/sql/value"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
@@ -113,20 +112,11 @@ func (b *binder) remoteTable(s *server, name tableName, offset int32) (*foreignT
 	full := tableName{found.Schema, found.Name}
 	if s.tables[full] == nil {
 		t := &foreignTable{Table: *found, server: s, options: map[string]string{}}
-		t.Columns = logical.Map(t.Columns, func(c *planv1.Column) *planv1.Column { return b.withCollationOf(s, b.withFormerType(c)) })
+		t.Columns = logical.Map(t.Columns, func(c *planv1.Column) *planv1.Column { return b.withCollationOf(s, c) })
 		s.tables[full] = t
 	}
 	s.tables[name] = s.tables[full]
 	return s.tables[name], nil
-}
-
-// withFormerType gives an array or json the type that it has in plans of release 0.4.0, if the request asks for that.
-func (b *binder) withFormerType(c *planv1.Column) *planv1.Column {
-	if t := c.Type; b.request.FormerValues && (t.Kind == planv1.Kind_KIND_ARRAY || t.Kind == planv1.Kind_KIND_JSON) {
-		c = proto.CloneOf(c)
-		c.Type = &planv1.Type{Kind: planv1.Kind_KIND_OTHER, Name: value.TypeName(t), Modifier: t.Modifier, Collation: t.Collation}
-	}
-	return c
 }
 
 // withCollationOf gives a column of text the default collation of its own database, if the session has another.

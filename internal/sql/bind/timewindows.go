@@ -104,7 +104,7 @@ func (s scope) calendarWindows(at *planv1.Expr, sizeArgument *ast.Node) (*logica
 	}
 	unit := calendarUnits[v.Interval()]
 	g := grid{at: at}
-	if s.followsZone(at) && !s.script.FormerPlan {
+	if s.followsZone(at) {
 		g = localGrid(at)
 	}
 	start := truncateTime(unit, g.at)
@@ -168,8 +168,8 @@ func (s scope) windowLength(n *ast.Node) (int64, error) {
 type grid struct {
 	// `start` is the start of the slide that contains `at`.
 	at, start *planv1.Expr
-	// `local` is set if both are local times, which stand for instants. With `casts`, plain casts convert them.
-	local, casts bool
+	// `local` is set if both are local times, which stand for instants.
+	local bool
 }
 
 func (s scope) followsZone(at *planv1.Expr) bool {
@@ -187,8 +187,6 @@ func (s scope) gridOf(at *planv1.Expr, slide, shift int64) grid {
 	case slide == value.Hour: // an hour that a change of the clock repeats stays two windows
 		g.start = shiftTime(truncateTime("hour", shiftTime(at, -shift)), shift)
 		return g
-	case s.script.FormerPlan:
-		g = grid{at: asTimestamp(at, planv1.Kind_KIND_TIMESTAMP), local: true, casts: true}
 	default:
 		g = localGrid(at)
 	}
@@ -202,18 +200,10 @@ func (g grid) bounds(start *planv1.Expr, size int64) []*planv1.Expr {
 }
 
 func (g grid) instant(bound *planv1.Expr) *planv1.Expr {
-	switch {
-	case g.casts:
-		return asTimestamp(bound, planv1.Kind_KIND_TIMESTAMPTZ)
-	case g.local:
+	if g.local {
 		return logical.Apply("first_instant", bound)
 	}
 	return bound
-}
-
-func asTimestamp(e *planv1.Expr, kind planv1.Kind) *planv1.Expr {
-	cast, _ := expr.Cast(e, value.TypeOf(kind), expr.Explicit) // either kind of timestamp has a cast to the other
-	return cast
 }
 
 func (s scope) hop(at *planv1.Expr, slide, shift int64, sizeArgument *ast.Node) (*logical.Node, error) {

@@ -40,13 +40,6 @@ var (
 	topicSinkOptions = []string{"registry.subject", "registry.message", "registry.key-schema", registerOption}
 )
 
-func (b *binder) edition() uint32 {
-	if b.request.FormerEdition {
-		return 0
-	}
-	return catalog.Edition
-}
-
 func isDebezium(format string) bool { return strings.HasPrefix(format, "debezium") }
 
 func isPlainFormat(format string) bool { return format == rawFormat || format == binaryFormat }
@@ -73,10 +66,10 @@ func (b *binder) topicEndpoint(t *foreignTable, without ...string) *logical.Endp
 	case isDebezium(format): // it may send a local time as an instant in UTC, so it gets no zone
 		setDefault(properties, "debezium.text-forms", "true")
 	case format == "json" && properties[keyFormatOption] != registryFormat && b.scalar.Session.Zone == value.UTC: // the operator's default
-	case !b.request.FormerEdition || format == "csv":
+	default:
 		b.setDefaultZone(properties)
 	}
-	return &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties, Edition: b.edition()}
+	return &logical.Endpoint{Connector: logical.Kafka, Encoding: planv1.Encoding_ENCODING_ROWS, Properties: properties, Edition: catalog.Edition}
 }
 
 func (b *binder) kafkaSource(t *foreignTable, from *logical.Table, offset int32) error {
@@ -112,12 +105,9 @@ func (b *binder) kafkaSink(t *foreignTable, to *logical.Table, offset int32) err
 	if err := placeColumns(t, to, offset); err != nil {
 		return err
 	}
-	b.chooseDecimals(t, to.Columns, format)
+	chooseDecimals(t, to.Columns, format)
 	if err := cmp.Or(checkPaths(keyColumns(to), offset), checkPaths(valueColumns(to), offset)); err != nil {
 		return err
-	}
-	if b.request.FormerEdition && !slices.ContainsFunc(to.Columns, catalog.InKey) && t.option(keyFormatOption) != binaryFormat {
-		return nil
 	}
 	if err := chooseKeyForm(to, offset); err != nil {
 		return err
@@ -203,9 +193,9 @@ func hasDecimals(c *planv1.Column) bool {
 }
 
 // chooseDecimals marks the columns that a target in JSON gets as numbers.
-func (b *binder) chooseDecimals(t *foreignTable, columns []*planv1.Column, format string) {
+func chooseDecimals(t *foreignTable, columns []*planv1.Column, format string) {
 	choice := t.option(decimalsOption)
 	for _, c := range columns {
-		c.AsNumber = format == "json" && hasDecimals(c) && (choice == "number" || choice == "" && !b.request.FormerEdition)
+		c.AsNumber = format == "json" && hasDecimals(c) && (choice == "number" || choice == "")
 	}
 }

@@ -69,9 +69,8 @@ type Output struct {
 	// Owned is set for a materialized view.
 	Owned  bool
 	Offset int32
-	// Statement is the position of a materialized view's statement. WasRecomputed is set if release 0.5.0 would recompute the view.
-	Statement     int32
-	WasRecomputed bool
+	// Surrogate gives a materialized view a surrogate key, even if it has a natural one.
+	Surrogate bool
 	// HasConflictClause is set for an INSERT with ON CONFLICT. DoNothing is set if that keeps the first row of each key.
 	HasConflictClause bool
 	DoNothing         *planv1.DoNothing

@@ -30,7 +30,7 @@ func (o *outerRows) attachAsOf(c *correlation, query *logical.Node, outer bool) 
 		query = query.Inputs[0]
 	}
 	isStream := func(t *logical.Table) bool { return !t.Changes }
-	if !o.node().Reads(isStream) && !query.Reads(isStream) || hasParameters(o.node()) || c.script.FormerPlan {
+	if !o.node().Reads(isStream) && !query.Reads(isStream) || hasParameters(o.node()) {
 		return nil, false
 	}
 	latest := c.asLatestRow(query)

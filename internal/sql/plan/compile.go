@@ -71,9 +71,6 @@ func compile(ctx context.Context, r Request) (*Script, error) {
 	if len(bound.Outputs) == 0 {
 		return s, nil
 	}
-	if err := markRecomputed(ctx, r, bound); err != nil {
-		return nil, err
-	}
 	err = s.planOutputs(bound, r.Observe)
 	if errors.As(err, new(*refusal.Error)) && bound.MayFollowClock && !r.FollowsClock { // rule Q172
 		r.FollowsClock = true
@@ -83,23 +80,6 @@ func compile(ctx context.Context, r Request) (*Script, error) {
 		return nil, err
 	}
 	return s, nil
-}
-
-// markRecomputed marks the views of a script that release 0.5.0 would recompute (rule Q174).
-func markRecomputed(ctx context.Context, r Request, bound *bind.Script) error {
-	if !bound.HasWiderRules || r.TablesExist || !slices.ContainsFunc(bound.Outputs, func(o *logical.Output) bool { return o.Owned }) {
-		return nil
-	}
-	r.FormerModes = true
-	r.Reasons = nil
-	reasons, err := bind.Survey(ctx, r, func(view *bind.Script) error {
-		view.FormerEvents = bound.FormerEvents // a view of events was never recomputed
-		return new(Script).planOutputs(view, nil)
-	})
-	for _, o := range bound.Outputs {
-		o.WasRecomputed = o.Owned && reasons[o.Statement] != nil
-	}
-	return err
 }
 
 // planOutputs sets the plan for the outputs of a bound script, and adds its warnings. It replaces the query of each output.

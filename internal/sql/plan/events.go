@@ -32,7 +32,7 @@ func reorders(n *logical.Node) bool { return !isStep(n) && !isLookup(n) }
 func (b *builder) deriveEvents(n *logical.Node, inputs []stream, f *facts) error {
 	f.forgets = slices.ContainsFunc(inputs, func(in stream) bool { return in.forgets })
 	f.followArrival(n, inputs)
-	if logical.Is[logical.Project](n) && !b.script.FormerEvents {
+	if logical.Is[logical.Project](n) {
 		f.findTwins(n, inputs[0].facts)
 		f.numbers = findBoundNumbers(n, inputs[0].facts)
 	}
@@ -95,12 +95,11 @@ func (b *builder) takesFirstCopy(top logical.Top, in *facts) bool {
 		return false
 	}
 	_, order := partition(top.Order, func(k *planv1.SortKey) bool { return slices.Contains(top.Keys(), int(k.Column)) })
-	byArrival := b.byArrival && !b.script.FormerEvents
 	if len(order) == 0 {
-		return byArrival
+		return b.byArrival
 	}
 	first := in.columns[order[0].Column]
-	return !order[0].Descending && (first.isProcessingTime || first.isOffset && byArrival)
+	return !order[0].Descending && (first.isProcessingTime || first.isOffset && b.byArrival)
 }
 
 func (f *facts) ofFirstCopy(n *logical.Node, top logical.Top, in *facts) {

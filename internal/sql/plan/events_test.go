@@ -1,10 +1,9 @@
 package plan_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
@@ -92,37 +91,20 @@ func TestEvents_UsualSpellingsArePlanned(t *testing.T) {
 	}
 }
 
-// planEvents plans a statement over eventTables. With `former`, it does so as release 0.5.0 did.
-func planEvents(t *testing.T, statement string, former bool) *planv1.Plan {
+// planEvents plans a statement over eventTables.
+func planEvents(t *testing.T, statement string) *planv1.Plan {
 	t.Helper()
-	r := request(t, eventTables+statement)
-	r.FormerModes = former
-	s, err := plan.Compile(t.Context(), r)
+	s, err := plan.Compile(t.Context(), request(t, eventTables+statement))
 	require.NoError(t, err)
 	return s.Plan
 }
 
 // Rule Q174.
-func TestTwins_ChangeNoColumnOrKeyOfAView(t *testing.T) {
-	const windows = " FROM tumble(e, at, '1 h') WHERE at IS NOT NULL GROUP BY window_start, window_end"
-	const bounds = "(SELECT window_start, window_end" + windows + ")"
-	for _, query := range []string{
-		"SELECT window_start, count(*)" + windows,
-		"SELECT window_start, window_end, count(*)" + windows,
-		"SELECT * FROM " + bounds + " a (s, e) JOIN " + bounds + " b (t, f) ON s = t",
-	} {
-		resultOf := func(former bool) *planv1.Result {
-			operators := planEvents(t, "CREATE MATERIALIZED VIEW v AS "+query, former).Operators
-			return operators[len(operators)-1].GetGate().Results[0]
-		}
-		got, want := resultOf(false), resultOf(true)
-		if !want.Unique { // the hash is then that of the key, so the gate need not count rows
-			want.Unique = true
-			want.Key = []uint32{0}
-		}
-		if !proto.Equal(got, want) {
-			t.Errorf("%s\nhas the result %v\nwant %v", query, got, want)
-		}
+func TestTwins_GiveNoNaturalKey(t *testing.T) {
+	const query = "SELECT window_start, count(*) FROM tumble(e, at, '1 h') WHERE at IS NOT NULL GROUP BY window_start, window_end"
+	operators := planEvents(t, "CREATE MATERIALIZED VIEW v AS "+query).Operators
+	if r := operators[len(operators)-1].GetGate().Results[0]; !r.Surrogate || !r.Unique {
+		t.Errorf("got %v, want the hash of a key", r)
 	}
 }
 
@@ -134,18 +116,18 @@ func TestTwins_LeaveTheNaturalKeysOfViews(t *testing.T) {
 		"SELECT window_start, count(*) FROM hop(e, at, '1 min', '5 min') GROUP BY window_start":                          "v (window_start)",
 		"SELECT id, window_end FROM session(e, at, '1 min', id) WHERE id > 0 GROUP BY id, window_start, window_end":      "v (id, window_end)",
 	} {
-		if said := plan.Explain(planEvents(t, "CREATE MATERIALIZED VIEW v AS "+query, false)); !strings.Contains(said, "key:     "+key+"\n") {
+		if said := plan.Explain(planEvents(t, "CREATE MATERIALIZED VIEW v AS "+query)); !strings.Contains(said, "key:     "+key+"\n") {
 			t.Errorf("%s\ngives\n%s\nwant the key %s", query, said, key)
 		}
 	}
 }
 
 // Rule Q162.
-func TestFirstCopy_ChangesNoPlanThatServedItsTarget(t *testing.T) {
+func TestFirstCopy_IsNotChosenWhereAPlainTopServesTheTarget(t *testing.T) {
 	for _, target := range []string{"INSERT INTO keyed ", "CREATE MATERIALIZED VIEW v AS ", ""} {
-		statement := target + "SELECT DISTINCT ON (id) id, body FROM e"
-		if got, want := plan.Explain(planEvents(t, statement, false)), plan.Explain(planEvents(t, statement, true)); got != want {
-			t.Errorf("%s\ngives\n%s\nwant\n%s", statement, got, want)
+		p := planEvents(t, target+"SELECT DISTINCT ON (id) id, body FROM e")
+		if slices.ContainsFunc(p.Operators, func(o *planv1.Operator) bool { return o.GetTop().GetFirstCopy() }) {
+			t.Errorf("%q gives\n%s", target, plan.Explain(p))
 		}
 	}
 }

@@ -3,7 +3,6 @@ package plan
 import (
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
@@ -51,9 +50,6 @@ func declareSourceColumns(s *planv1.Source, all, used []*planv1.Column) {
 	if c.Name == logical.Kafka { // an amended query may use further columns
 		c.Properties["columns"] = notation(names, types)
 		return
-	}
-	if header, err := strconv.ParseBool(c.Properties["csv.header"]); err == nil && !header && c.Edition == 0 {
-		read = names
 	}
 	s.Declaration.FormatColumns = notation(names, types)
 	c.Properties["columns"] = notation(read, logical.Map(read, func(name string) string { return types[slices.Index(names, name)] }))

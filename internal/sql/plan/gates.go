@@ -28,7 +28,7 @@ func (b *builder) addGates(outputs []*logical.Output) error {
 		e := o.Table.Endpoint
 		if gates[e] == nil {
 			gate := &planv1.Gate{Connector: connectorOf(e), Encoding: e.Encoding, PlainKey: e.PlainKey}
-			gate.Direct = isDirect(o, in.facts) && (len(result.Key) == 0 || e.Connector == logical.Blackhole || !b.script.FormerEvents)
+			gate.Direct = isDirect(o, in.facts)
 			declareSinkColumns(gate, result.Columns)
 			gates[e] = &planv1.Operator{Single: !gate.Direct, Kind: &planv1.Operator_Gate{Gate: gate}}
 			all = append(all, gates[e])
@@ -84,7 +84,7 @@ var changingHints = map[string]string{
 	logical.Filesystem: "set the option changelog to get rows with weights",
 }
 
-// chooseKey chooses the primary key of a materialized view. Its table has the same columns as in release 0.5.0 (rule Q174).
+// chooseKey chooses the primary key of a materialized view. See rules Q133 and Q174.
 func chooseKey(r *planv1.Result, o *logical.Output, f *facts) {
 	all, needsTwins := resultKeys(o, f)
 	r.Surrogate = true
@@ -93,7 +93,7 @@ func chooseKey(r *planv1.Result, o *logical.Output, f *facts) {
 		return
 	}
 	keys, _ := partition(all, func(key columnSet) bool { return every(key, f.isNotNull) && fitsIndex(key, r.Columns, f) })
-	r.Surrogate = len(keys) == 0 || needsTwins || o.WasRecomputed
+	r.Surrogate = len(keys) == 0 || needsTwins || o.Surrogate
 	if r.Surrogate {
 		keys = all
 	}

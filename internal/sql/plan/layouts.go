@@ -5,8 +5,7 @@ import (
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
 
-// maxShortLimit is the highest limit of a new top that stores the whole result of a partition as one value. Nodes of release 0.4.0
-// assume 32 whatever the plan says, so another value needs cluster version 13.
+// maxShortLimit is the highest limit of a new top that stores the whole result of a partition as one value. Stored plans name their layouts, so it may change.
 const maxShortLimit = 32
 
 // nameLayouts chooses how the tops of a finished plan store their rows. No two operators may share a part.

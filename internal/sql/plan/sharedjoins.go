@@ -16,7 +16,7 @@ type commonJoin struct {
 
 // shareJoins gives the joins that several queries have in common the same columns, so that they become one operator (rule Q46).
 func (r *rewriter) shareJoins(n *logical.Node) *logical.Node {
-	if len(r.script.Outputs) < 2 || r.script.FormerPlan {
+	if len(r.script.Outputs) < 2 {
 		return n
 	}
 	if r.commonJoins == nil {

@@ -25,6 +25,4 @@ const (
 	maxErrorBytes = 300
 	// maxLabelBytes limits the part of the query that an error shows.
 	maxLabelBytes = 100
-	// impliedShortLimit is the highest limit of a shortTop in a plan that names no layout.
-	impliedShortLimit = 32
 )

@@ -9,8 +9,8 @@ import (
 
 // The stored jobs of a release would not notice every small change of these numbers.
 func TestFormat_HasTheReleasedNumbers(t *testing.T) {
-	got := []int{hashBytes, maxKeyBytes, maxInlineBytes, maxSortBytes, pieceBytes, bucketBits, rangeKeys, maxSetCalls, maxErrorBytes, maxLabelBytes, impliedShortLimit}
-	if want := []int{16, 128, 64, 512, 61440, 30, 32, 63, 300, 100, 32}; !slices.Equal(got, want) {
+	got := []int{hashBytes, maxKeyBytes, maxInlineBytes, maxSortBytes, pieceBytes, bucketBits, rangeKeys, maxSetCalls, maxErrorBytes, maxLabelBytes}
+	if want := []int{16, 128, 64, 512, 61440, 30, 32, 63, 300, 100}; !slices.Equal(got, want) {
 		t.Errorf("the numbers of format.go are %v, but release 0.4.0 has stored state with %v", got, want)
 	}
 }

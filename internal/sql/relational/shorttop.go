@@ -13,11 +13,8 @@ import (
 
 // isShortTop reports whether an operator is a shortTop.
 func isShortTop(o *planv1.Operator) bool {
-	return cmp.Or(o.GetTop().GetLayout(), ImpliedTopLayout(o)) == planv1.TopLayout_TOP_LAYOUT_SHORT
+	return o.GetTop().GetLayout() == planv1.TopLayout_TOP_LAYOUT_SHORT
 }
-
-// ImpliedTopLayout returns the layout of a top whose plan names none, as in release 0.4.0.
-func ImpliedTopLayout(o *planv1.Operator) planv1.TopLayout { return TopLayout(o, impliedShortLimit) }
 
 // TopLayout returns the layout for a top: the short one if the operator allows that, and its limit is at most shortLimit.
 func TopLayout(o *planv1.Operator, shortLimit uint64) planv1.TopLayout {

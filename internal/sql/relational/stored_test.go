@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -36,6 +37,7 @@ func TestStored_PlansAndStatesContinue(t *testing.T) {
 		}
 		j := &testJob{t: t, plan: &planv1.Plan{}}
 		require.NoError(t, protojson.Unmarshal(read("plan.json"), j.plan))
+		storedplan.NameTopLayouts(j.plan)
 		j.Job, err = relationaltest.New(j.plan, 1)
 		require.NoError(t, err)
 		require.NoError(t, j.Restore(string(read("state.txt"))))

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/relational/relationaltest"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -110,6 +111,7 @@ func TestStored_LayoutsForLargeInputsContinue(t *testing.T) {
 		for name, stored := range readOperators(t, path) {
 			p := &planv1.Plan{}
 			require.NoError(t, proto.Unmarshal(stored.Plan, p))
+			storedplan.NameTopLayouts(p)
 			for seed := range uint64(3) {
 				j := startBulk(t, p, seed)
 				require.NoError(t, j.Continue(stored.Image))

@@ -15,6 +15,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/holdfast-io/holdfast/internal/migration/storedplan"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/sql/plan"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
@@ -88,6 +89,7 @@ func TestStored_EveryOperatorContinues(t *testing.T) {
 			t.Run(filepath.Base(filepath.Dir(path))+"/"+name, func(t *testing.T) {
 				p := &planv1.Plan{}
 				require.NoError(t, proto.Unmarshal(stored.Plan, p))
+				storedplan.NameTopLayouts(p)
 				for seed := range uint64(3) {
 					j := startPlan(t, p, seed)
 					require.NoError(t, j.Continue(stored.Image))

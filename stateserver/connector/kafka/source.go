@@ -3,6 +3,9 @@ package kafka
 import (
 	"context"
 	"errors"
+	"maps"
+	"regexp"
+	"strings"
 
 	client "github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/kafka/decoding"
@@ -95,6 +98,31 @@ func newSource(topics []string, own map[string]string, env *connector.Env) (src 
 	}
 	return src.WithDialer(nodeDialer(env, own, properties)), start, stop, nil
 }
+
+// FirstCompacted returns the first of a source's topics that its brokers compact, or "". A topic whose settings the source may not read
+// counts as not compacted.
+func FirstCompacted(ctx context.Context, properties map[string]string, topics []string, env *connector.Env) (string, error) {
+	own := maps.Clone(properties)
+	maps.DeleteFunc(own, func(name, _ string) bool { return !connectionProperty.MatchString(name) })
+	resolved, err := env.Secrets.Resolve(own)
+	if err != nil {
+		return "", err
+	}
+	c, err := NewClient(resolved, dialing(nodeDialer(env, own, resolved)))
+	if err != nil {
+		return "", err
+	}
+	defer c.Close()
+	for _, topic := range topics {
+		if strings.Contains(c.settingOf(ctx, topic, "cleanup.policy"), "compact") {
+			return topic, nil
+		}
+	}
+	return "", ctx.Err()
+}
+
+// connectionProperty matches the properties that a consumer and a producer both need to reach their brokers.
+var connectionProperty = regexp.MustCompile(`^(bootstrap\.servers$|security\.|sasl\.|ssl\.|enable\.ssl\.)`)
 
 // sourceProperties separates the properties of a source's format from Kafka's. Except in CSV, a SQL job reads the dates itself.
 func sourceProperties(spec connector.Spec) (format, own map[string]string) {

@@ -26,15 +26,6 @@ const (
 // Columns infers the columns of the files that a source would read, from a sample. The types hold for a source that declares those
 // columns, and so converts the spellings of numbers, dates and nulls.
 func Columns(ctx context.Context, spec connector.Spec, env *connector.Env) ([]*planv1.Column, error) {
-	return inferColumns(ctx, spec, env, &guesses{shortYears: spec.Properties["date-order"] != "", bareExponents: true})
-}
-
-// FormerColumns is [Columns] as in release 0.4.0, which took values such as 1e3 and 01/02/26 for text.
-func FormerColumns(ctx context.Context, spec connector.Spec, env *connector.Env) ([]*planv1.Column, error) {
-	return inferColumns(ctx, spec, env, &guesses{})
-}
-
-func inferColumns(ctx context.Context, spec connector.Spec, env *connector.Env, g *guesses) ([]*planv1.Column, error) {
 	if declared := spec.Properties["columns"]; declared != "" {
 		columns, err := rows.ParseColumns(declared)
 		return planColumns(columns), err
@@ -51,8 +42,7 @@ func inferColumns(ctx context.Context, spec connector.Spec, env *connector.Env, 
 	if err != nil {
 		return nil, err
 	}
-	g.byName = map[string]*guess{}
-	g.allText = spec.Properties["format"] == "csv"
+	g := &guesses{byName: map[string]*guess{}, allText: spec.Properties["format"] == "csv", shortYears: spec.Properties["date-order"] != ""}
 	sample := spread(files, sampleFiles)
 	if err := s.eachFile(ctx, sample, func(in rows.File) error { return s.guess(in, sampleBytes/len(sample), g) }); err != nil {
 		return nil, err

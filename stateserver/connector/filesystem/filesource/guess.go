@@ -19,8 +19,6 @@ type guesses struct {
 	allText bool
 	// shortYears is set if date-order says how to read a date such as 01/02/26.
 	shortYears bool
-	// bareExponents is set if a cell such as 1e3 may be a number.
-	bareExponents bool
 	// `place` is the place of the current row.
 	place rows.Place
 }
@@ -92,7 +90,7 @@ func (g *guesses) see(c *guess, v rows.Value, allText bool) {
 		if g.shortYears {
 			text = shortDate.ReplaceAllLiteralString(text, "2000-01-01")
 		}
-		if kind = kindOfText(text, allText); kind == rows.String && allText && g.bareExponents && bareExponent.MatchString(text) {
+		if kind = kindOfText(text, allText); kind == rows.String && allText && bareExponent.MatchString(text) {
 			c.exponents.add(g.place, v)
 			return
 		}

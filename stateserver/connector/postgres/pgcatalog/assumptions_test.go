@@ -200,9 +200,6 @@ func (u tenant) expectDelegatedZone() {
 	}) {
 		u.t.Error("the database does not convert the time under the session's abbreviations")
 	}
-	r.FormerModes = true
-	_, err = plan.Compile(u.t.Context(), r)
-	expectIn(u.t, "the refusal without delegation", fmt.Sprint(err), "ambiguous")
 }
 
 // `plan` does what a submission does, and returns the job's source.

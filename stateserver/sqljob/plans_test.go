@@ -3,8 +3,11 @@ package sqljob
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/internal/engine/sqltask"
@@ -45,56 +48,23 @@ func (oneTableDatabase) Table(_ context.Context, _, name string) (*catalog.Table
 func viewRequest(query string) plan.Request {
 	const start = `SET TIME ZONE 'Europe/Berlin'; CREATE SERVER bus FOREIGN DATA WRAPPER kafka;
 		CREATE FOREIGN TABLE e (k int, at timestamptz) SERVER bus OPTIONS (topic 'e', "event-time" 'at'); CREATE MATERIALIZED VIEW v AS `
-	return plan.Request{Text: start + query, Database: map[string]string{"url": "shop"}, Catalog: oneTable{}, FormerEdition: true}
+	return plan.Request{Text: start + query, Database: map[string]string{"url": "shop"}, Catalog: oneTable{}}
 }
 
-func planView(t *testing.T, query string, former bool) *stored {
-	r := viewRequest(query)
-	r.FormerPlan = former
+func planView(t *testing.T, query string) *stored { return planRequested(t, viewRequest(query)) }
+
+func planRequested(t *testing.T, r plan.Request) *stored {
+	t.Helper()
 	script, err := plan.Compile(t.Context(), r)
 	require.NoError(t, err)
 	return &stored{plan: script.Plan, script: &holdfastv1.SqlScript{}}
-}
-
-const dailyCounts = "SELECT window_start, count(*) FROM tumble(e, at, '1 day') GROUP BY 1"
-
-// Rule Q115.
-func TestFormerPlans_AnEditedScriptKeepsItsState(t *testing.T) {
-	for _, query := range []string{
-		"SELECT a.id FROM t a JOIN t b ON a.k = b.id; CREATE MATERIALIZED VIEW w AS SELECT b.k FROM t a JOIN t b ON a.k = b.id",
-		"SELECT (SELECT r.at FROM e r WHERE r.k = e.k AND r.at < e.at ORDER BY r.at DESC LIMIT 1) FROM e",
-		dailyCounts, strings.Replace(dailyCounts, "day", "month", 1),
-	} {
-		former, present := planView(t, query, true), planView(t, query, false)
-		if continues(present.plan, former.plan) {
-			t.Errorf("%s: want another plan, which release 0.4.0 can run", query)
-		}
-		for _, c := range []struct{ earlier, want *stored }{{former, former}, {present, present}, {nil, present}, {planView(t, "TABLE t", true), present}} {
-			script, err := compileFitting(t.Context(), viewRequest(query+" -- edited"), c.earlier.fitting())
-			require.NoError(t, err)
-			if !continues(script.Plan, c.want.plan) {
-				t.Errorf("%s has the plan\n%swant\n%s", query, plan.Explain(script.Plan), plan.Explain(c.want.plan))
-			}
-		}
-	}
-}
-
-func TestFormerPlans_LocalWindowsCanBeAmended(t *testing.T) {
-	wider := strings.Replace(dailyCounts, "count(*)", "count(*), sum(k)", 1)
-	for _, former := range []bool{true, false} {
-		base, view := planView(t, dailyCounts, former), planView(t, wider, false)
-		amended, err := plan.Amender{Same: sameState}.Amend(base.plan, closestPlans(t.Context(), viewRequest(wider), base, []*stored{view})[view])
-		if err != nil || amended.Caveat != "" {
-			t.Errorf("former plan %v: got %v and the caveat %q", former, err, amended.Caveat)
-		}
-	}
 }
 
 // A generation without the layouts of Q43 to Q45 would overlook the packed and the queued rows.
 func TestRollback_KeepsTheLayoutsForLargeInputs(t *testing.T) {
 	plain, bulk := &holdfastv1.JobSpec{}, &holdfastv1.JobSpec{}
 	for _, spec := range []*holdfastv1.JobSpec{plain, bulk} {
-		require.NoError(t, graphOf(spec, planView(t, "TABLE t", false), 1, coordinator.MaxVersion))
+		require.NoError(t, graphOf(spec, planView(t, "TABLE t"), 1, coordinator.MaxVersion))
 	}
 	bulk.Operators[len(bulk.Operators)-1].OperatorStates = []*holdfastv1.OperatorStateDescriptor{{Name: sqltask.BulkState}}
 	s := new(Service)
@@ -112,26 +82,6 @@ func eventRequest(statement string) plan.Request {
 	return plan.Request{Text: start + statement, Database: map[string]string{"url": "shop"}, Catalog: oneTable{}}
 }
 
-// Rule Q133.
-func TestFormerPlans_APipelineOfEventsKeepsItsState(t *testing.T) {
-	for _, statement := range []string{
-		"INSERT INTO latest TABLE e", "INSERT INTO latest SELECT DISTINCT ON (k) * FROM e",
-		`SET "table.exec.state.ttl" = '1 h'; INSERT INTO t SELECT k, count(*) FROM e GROUP BY k`,
-		"CREATE MATERIALIZED VIEW v AS SELECT window_start, count(*) FROM tumble(e, at, '1 h') GROUP BY window_start, window_end",
-	} {
-		r := eventRequest(statement)
-		r.FormerModes = true
-		former, err := plan.Compile(t.Context(), r)
-		require.NoError(t, err)
-		earlier := &stored{plan: former.Plan, script: &holdfastv1.SqlScript{}}
-		script, err := compileFitting(t.Context(), eventRequest(statement+" -- edited"), earlier.fitting())
-		require.NoError(t, err)
-		if !continues(script.Plan, former.Plan) {
-			t.Errorf("%s has the plan\n%swant\n%s", statement, plan.Explain(script.Plan), plan.Explain(former.Plan))
-		}
-	}
-}
-
 func TestTimeToLive_OnlyItsLengthCanChange(t *testing.T) {
 	planFor := func(length string) *planv1.Plan {
 		script, err := plan.Compile(t.Context(), eventRequest(`SET "sql.state-ttl" = '`+length+`'; SELECT k, count(*) FROM e GROUP BY k`))
@@ -141,4 +91,43 @@ func TestTimeToLive_OnlyItsLengthCanChange(t *testing.T) {
 	if !continues(planFor("2 h"), planFor("1 h")) || continues(planFor("1 h"), planFor("0")) || continues(planFor("0"), planFor("1 h")) {
 		t.Error("want the state to fit another length, but not a plan with or without a time to live")
 	}
+}
+
+// Rule Q133.
+func TestRepair_KeepsTheSurrogateKeyOfAView(t *testing.T) {
+	r := viewRequest("TABLE t")
+	old := planRequested(t, r)
+	if old.results()[0].Surrogate {
+		t.Fatal("a new view with a natural key has a surrogate one")
+	}
+	old.results()[0].Surrogate = true
+	r.Kept = old.keptViews()
+	if !planRequested(t, r).results()[0].Surrogate {
+		t.Error("a repair would drop the surrogate key")
+	}
+}
+
+func TestStoredPlan_IsMigratedButRepeatedAsItWasWritten(t *testing.T) {
+	old := planRequested(t, eventRequest("CREATE MATERIALIZED VIEW v AS SELECT * FROM e ORDER BY k LIMIT 3"))
+	top := old.operators(func(o *planv1.Operator) bool { return o.GetTop() != nil })[0].GetTop()
+	want := top.Layout
+	top.Layout = planv1.TopLayout_TOP_LAYOUT_UNSPECIFIED
+	written, repeated := &holdfastv1.JobSpec{}, &holdfastv1.JobSpec{}
+	require.NoError(t, graphOf(written, old, 1, coordinator.MaxVersion))
+	read, err := readStored(written.Operators)
+	require.NoError(t, err)
+	if want != planv1.TopLayout_TOP_LAYOUT_SHORT || !read.has(func(o *planv1.Operator) bool { return o.GetTop().GetLayout() == want }) {
+		t.Errorf("the plan is read as %v, want a top with the short layout", read.plan)
+	}
+	require.NoError(t, graphOf(repeated, read, 1, coordinator.MaxVersion))
+	if !slices.EqualFunc(written.Operators, repeated.Operators, func(a, b *holdfastv1.Operator) bool { return proto.Equal(a.Sql, b.Sql) }) {
+		t.Errorf("the job is submitted again as %v, want %v", repeated, written)
+	}
+}
+
+func TestHistory_OnlyTheUserRebuildsAViewOfATopic(t *testing.T) {
+	if err := checkRecomputable(planView(t, "TABLE e")); !strings.Contains(fmt.Sprint(err), "--rebuild") {
+		t.Errorf("a view of a topic gives %v, want a refusal", err)
+	}
+	require.NoError(t, checkRecomputable(planView(t, "TABLE t")))
 }
