@@ -18,7 +18,6 @@ func TestDrain_TheLeaderBeginsAtOnceAndAssignsElsewhere(t *testing.T) {
 	for _, x := range l.All(coordinator.WideSubtasks) {
 		v, _ := l.M.Subtask(x.SubtaskId)
 		l.connect(v.NodeID, v.SessionID, v.InstanceID, "")
-		l.streams[v.NodeID][len(l.streams[v.NodeID])-1].AcceptsEdges = true
 	}
 	l.pass(2 * time.Second)
 	if j.Pending != nil {

@@ -171,7 +171,7 @@ func TestDriver_DescribesTheFlowOfTheRunningAttempts(t *testing.T) {
 	l := newLeader(t)
 	l.Must(coordinator.SubmitNormalized(coordinator.WideSpec(t), "job"))
 	l.Must(coordinator.Splits("job", 100, 100))
-	l.wide(coordinator.WideSubtasks, true)
+	l.wide(coordinator.WideSubtasks)
 	l.pass(time.Second)
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	says := func() (out []float64) {
@@ -185,7 +185,7 @@ func TestDriver_DescribesTheFlowOfTheRunningAttempts(t *testing.T) {
 	s, token := l.streams["n1"][0], l.M.Describe("job").Subtasks[1].FencingToken
 	s.Flow = &internalv1.StreamFlow{SubtaskId: 2, FencingToken: token, Flow: &holdfastv1.SubtaskFlow{RecordsInPerSecond: 40}}
 	l.pass(time.Second)
-	l.streams["n1"][0] = &internalv1.OperatorStream{SessionId: s.SessionId, JobId: s.JobId, OperatorUids: s.OperatorUids, InstanceId: s.InstanceId, ProcessId: s.ProcessId, AcceptsEdges: true}
+	l.streams["n1"][0] = &internalv1.OperatorStream{SessionId: s.SessionId, JobId: s.JobId, OperatorUids: s.OperatorUids, InstanceId: s.InstanceId, ProcessId: s.ProcessId}
 	l.pass(time.Second)
 	if got := says(); got[1] != 40 || got[0] != 0 {
 		t.Errorf("records a second: %v", got)

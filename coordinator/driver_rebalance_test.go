@@ -56,7 +56,7 @@ func (c *crowd) join(node, job, process string, slots int) {
 		id := fmt.Sprint(job, "-", process, "-", i)
 		c.connect(node, "s-"+id, "i-"+id, process)
 		s := c.streams[node][len(c.streams[node])-1]
-		s.JobId, s.AcceptsMoves, s.AcceptsEdges = job, true, true
+		s.JobId, s.AcceptsMoves = job, true
 	}
 }
 

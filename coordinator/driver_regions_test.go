@@ -10,12 +10,11 @@ import (
 )
 
 // wide connects a stream for each of n subtasks.
-func (l *leader) wide(n int, edges bool, uids ...string) {
+func (l *leader) wide(n int, uids ...string) {
 	for i := range n {
 		id := fmt.Sprint(len(l.streams["n1"]), i)
 		l.connect("n1", "s"+id, "i"+id, "p"+id)
 		s := l.streams["n1"][len(l.streams["n1"])-1]
-		s.AcceptsEdges = edges
 		if len(uids) > 0 {
 			s.OperatorUids = uids
 		}
@@ -33,18 +32,14 @@ func TestDriver_AssignsRegionsWhole(t *testing.T) {
 		}
 	}
 	says("no process of the program is connected; the job needs 5 streams")
-	l.wide(coordinator.WideSubtasks, false)
-	l.pass(time.Second)
-	says(`operator "source" exchanges records with other subtasks, but the client library of this program is too old for that: build it with a newer one`)
-	l.streams["n1"] = nil
-	l.wide(2, true, "source")
+	l.wide(2, "source")
 	l.pass(time.Second)
 	says(`no process of the program has the operator "counter"`)
-	l.wide(2, true)
+	l.wide(2)
 	l.pass(time.Second)
 	says("the job needs 1 more streams, out of 5: start more processes of the program, or give each more slots")
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_CREATED)
-	l.wide(1, true)
+	l.wide(1)
 	l.pass(time.Second)
 	says("")
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
@@ -56,7 +51,7 @@ func TestDriver_AssignsRegionsWhole(t *testing.T) {
 	if got := l.Statuses(coordinator.WideSubtasks); got != "waiting waiting waiting waiting waiting" {
 		t.Fatalf("without %s: %s", gone.SessionId, got)
 	}
-	l.wide(1, true)
+	l.wide(1)
 	l.pass(time.Second)
 	l.Status(holdfastv1.JobStatus_JOB_STATUS_RUNNING)
 	if n := len(l.M.JobRecord("job").Exceptions); n != 1 {
@@ -71,7 +66,7 @@ func TestDriver_LastCheckpointOfARegion(t *testing.T) {
 	spec.Checkpoint.IntervalMs = 3_600_000
 	l.Must(coordinator.SubmitNormalized(spec, "job"))
 	l.Must(coordinator.Splits("job", 100, 100))
-	l.wide(coordinator.WideSubtasks, true)
+	l.wide(coordinator.WideSubtasks)
 	l.pass(time.Second)
 	token := l.M.JobRecord("job").Vertices[0].Subtasks[0].FencingToken
 	for i, s := range l.streams["n1"] {

@@ -20,7 +20,7 @@ func TestDriver_RescalesWithTheProcessesThatAreThere(t *testing.T) {
 	for i := range 4 {
 		s := string(rune('a' + i))
 		l.streams["node"] = append(l.streams["node"], &internalv1.OperatorStream{
-			SessionId: s, JobId: "one", OperatorUids: []string{"source", "counter"}, InstanceId: "i" + s, ProcessId: "p", AcceptsEdges: true, TaskSlots: &slots,
+			SessionId: s, JobId: "one", OperatorUids: []string{"source", "counter"}, InstanceId: "i" + s, ProcessId: "p", TaskSlots: &slots,
 		})
 	}
 	l.pass(time.Second)
@@ -48,7 +48,7 @@ func TestDriver_ARescaleCountsTheSlotsThatANodeRunsForAProcess(t *testing.T) {
 	for i, uid := range []string{"counter", "counter", "source", "source"} {
 		s := string(rune('a' + i))
 		l.streams["node"] = append(l.streams["node"], &internalv1.OperatorStream{
-			SessionId: s, JobId: "one", OperatorUids: []string{uid}, InstanceId: "i" + s, ProcessId: "p", AcceptsEdges: true, TaskSlots: new(uint32),
+			SessionId: s, JobId: "one", OperatorUids: []string{uid}, InstanceId: "i" + s, ProcessId: "p", TaskSlots: new(uint32),
 		})
 	}
 	l.pass(time.Second)
@@ -76,7 +76,7 @@ func TestDriver_AutoParallelism(t *testing.T) {
 		for i := range 4 * n {
 			s := job + string(rune('a'+i))
 			l.streams["node"] = append(l.streams["node"], &internalv1.OperatorStream{
-				SessionId: s, JobId: job, OperatorUids: []string{"source", "counter"}, InstanceId: "i" + s, ProcessId: string(rune('a' + i%n)), AcceptsEdges: true, TaskSlots: new(uint32),
+				SessionId: s, JobId: job, OperatorUids: []string{"source", "counter"}, InstanceId: "i" + s, ProcessId: string(rune('a' + i%n)), TaskSlots: new(uint32),
 			})
 		}
 	}

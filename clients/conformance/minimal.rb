@@ -20,6 +20,7 @@ def plan(servers, topic, output_topic)
   count = { name: 'count', kind: :STATE_KIND_VALUE, type: 'int64' }
   PB::Plan.new(
     job_name: 'words', client: 'minimal.rb', release: Digest::SHA256.file(__FILE__).hexdigest[0, 12],
+    withdrawals: true, holds: true, # S31
     settings: { 'execution.checkpointing.interval' => '500 ms' },
     environment: ENV.select { |name, _| name.match?(/\AHOLDFAST_(?!TOKEN\z|SECRET_)/) }, # S2
     config_file: ENV['HOLDFAST_CONFIG'] ? File.read(ENV['HOLDFAST_CONFIG'], encoding: 'UTF-8') : '',

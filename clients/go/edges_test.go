@@ -73,9 +73,8 @@ type graph struct {
 	// streams are those of the process that have nothing yet.
 	streams []*faketest.Stream
 	token   uint64
-	// welcome may be set while the job is built. timed gives the assignments event time.
-	welcome *holdfastv1.Welcome
-	timed   bool
+	// timed gives the assignments event time.
+	timed bool
 }
 
 // startGraph executes a job that needs so many streams.
@@ -96,7 +95,7 @@ func startGraph(t *testing.T, streams int, build func(env *holdfast.StreamExecut
 	}
 	for range streams {
 		s := g.host.Accept()
-		s.Welcome(g.welcome)
+		s.Welcome(nil)
 		if !s.Hello.GetAcceptsEdges() {
 			t.Fatalf("Hello is %v", s.Hello)
 		}

@@ -48,7 +48,6 @@ type heldJoin struct {
 func startHeldJoin(t *testing.T, table bool, join func(left keyedTicks, right *holdfast.DataStream[tick]) *holdfast.DataStream[string]) *heldJoin {
 	j := &heldJoin{table: table}
 	j.graph = startGraph(t, 1, func(env *holdfast.StreamExecutionEnvironment, g *graph) {
-		g.welcome = &holdfastv1.Welcome{Divides: true}
 		env.SetParallelism(2)
 		ticks := func(uid string) *holdfast.DataStream[tick] {
 			all := holdfast.FromSource(env, uid, datagen.NewSource(datagen.Options{}), func(holdfast.Record) (tick, error) { return tick{}, nil })

@@ -19,7 +19,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/instructions"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/statevalue"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // A list of flat structs holds its newest elements in memory until the next flush.
@@ -126,7 +125,6 @@ func TestHeldLists_EveryCheckpointIsTheFoldOfItsPositions(t *testing.T) {
 		t.Run(fmt.Sprint(workingCopy), func(t *testing.T) {
 			t.Parallel()
 			c := newChaos(t, uint64(seed), faketest.Faults{Lose: 0.01, LoseAnswer: 0.01, FenceOwn: 0.005, HoldAck: 0.4, Abort: 0.1, Reassign: 0.004})
-			c.Divides = true
 			finishChaos(t, c, 2*time.Minute, func(ctx context.Context, c *faketest.Cluster, out *syncBuffer) error {
 				env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses...), holdfast.WithLogger(slog.New(slog.DiscardHandler)))
 				env.SetWorkingCopySize(workingCopy)
@@ -166,7 +164,6 @@ func (l *tickList) Map(v tick) (string, error) {
 func startTickList(t *testing.T, flushDelay time.Duration, then func(tick, *holdfast.ListState[tick]) error) *heldJoin {
 	j := &heldJoin{}
 	j.graph = startGraph(t, 1, func(env *holdfast.StreamExecutionEnvironment, g *graph) {
-		g.welcome = &holdfastv1.Welcome{Divides: true}
 		env.SetParallelism(2)
 		env.SetFlushMaxDelay(flushDelay)
 		all := holdfast.FromSource(env, "left", datagen.NewSource(datagen.Options{}), func(holdfast.Record) (tick, error) { return tick{}, nil })

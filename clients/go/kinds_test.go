@@ -258,7 +258,7 @@ func TestKinds_AValueAboveTheLimitIsRefused(t *testing.T) {
 			list, err = holdfast.GetListState(ctx, holdfast.ListStateDescriptor[string]{Name: "list"})
 			return err
 		},
-		do: func(int64) error { return list.Add(strings.Repeat("x", 60<<10)) },
+		do: func(int64) error { return list.Add(strings.Repeat("x", 128<<10)) },
 	})
 	f := s.Failed()
 	if msg := f.GetError().GetMessage(); !strings.Contains(msg, `state "list": add: a value of`) || !strings.Contains(msg, "above the limit of 131072 bytes") {

@@ -28,7 +28,7 @@ func TestLanguages_TableIsTrue(t *testing.T) {
 	require.NoError(t, err)
 	ranksInProgram := yesNo(ranksWithoutCluster(t))
 	cells := map[string]string{
-		"60 MiB":                yesNo(declares(t, "../../internal/engine/slot", "^Divides$")),
+		"60 MiB":                yesNo(declares(t, "../../internal/engine/workingcopy", "Divided")),
 		"migrations":            yesNo(declares(t, ".", "^Migration$")),
 		"savepoints":            yesNo(declares(t, "savepoint", "^Read$") && declares(t, "savepoint", "^Write$")),
 		"batch of records":      yesNo(declares(t, ".", "^ProcessBatch$")),

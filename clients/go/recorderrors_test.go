@@ -15,7 +15,6 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/faketest"
-	"github.com/holdfast-io/holdfast/internal/statevalue"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -257,48 +256,6 @@ func TestRecordErrors_DeadLetterTopicOfTheSource(t *testing.T) {
 			spec.GetRecordErrorAction() != holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER {
 			t.Errorf("the specification is %v", spec)
 		}
-	}
-}
-
-// collecting adds each value to a list without reading it.
-type collecting struct{ list *holdfast.ListState[string] }
-
-func (c *collecting) Open(ctx holdfast.RuntimeContext) (err error) {
-	c.list, err = holdfast.GetListState(ctx, holdfast.ListStateDescriptor[string]{Name: "list"})
-	return err
-}
-
-func (c *collecting) FlatMap(v string, _ holdfast.Collector[string]) error { return c.list.Add(v) }
-
-// A list that grows unread is refused by the host, which knows no records. The next attempt finds the one that is too much.
-func TestRecordErrors_OfAValueThatBecomesTooLarge(t *testing.T) {
-	h := faketest.NewHost(t)
-	env := testEnv(h.Address)
-	env.EnableCheckpointing(time.Hour)
-	env.SetFlushMaxDelay(time.Millisecond)
-	s := holdfast.FromSource(env, "source", datagen.NewSource(datagen.Options{Records: 3, Keys: 1}), holdfast.SimpleStringSchema)
-	holdfast.FlatMap(holdfast.KeyBy(s, func(string) string { return "k" }), "collect", &collecting{})
-	execute(t, env)
-	stream := h.AcceptWelcome()
-	begin := func(attempt uint64) {
-		stream.Assign(&holdfastv1.Assign{
-			FencingToken: attempt, Attempt: attempt, OperatorUid: "source", Parallelism: 1, MaxParallelism: 128, KeyGroupEnd: 128, CheckpointsEnabled: true,
-			Splits:   []*holdfastv1.Split{{Topic: "datagen", StartOffset: new(int64(1)), StopOffset: new(int64(3))}},
-			StateIds: []*holdfastv1.StateId{{OperatorUid: "collect", StateName: "list", Id: 1}},
-		})
-	}
-	begin(5)
-	m := stream.Next()
-	for m.GetFlush() == nil { // EndOfInput may come before it
-		m = stream.Next()
-	}
-	stream.RefusedFor(5, m.GetFlush().GetSeq(), holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE)
-	begin(6)
-	full := string(statevalue.AppendElement(nil, make([]byte, 128<<10-4-7))) // there is room for one more
-	stream.Answer(stream.Get(), map[string]string{"k": full})
-	e := stream.Failed().GetError()
-	if e.GetReason() != holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE || e.GetMetadata()["offset"] != "2" || e.GetMetadata()["operator"] != "collect" {
-		t.Errorf("the failure is %v", e)
 	}
 }
 

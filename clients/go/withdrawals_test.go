@@ -157,28 +157,6 @@ func TestU3_EarlyResultsAreAddedOnce(t *testing.T) {
 	out.Expect("all 0-60000 6")
 }
 
-func TestU3_InputsBeyondTheLimitOfAKeyAreFoldedInEarly(t *testing.T) {
-	const keys = 3000
-	test := holdfasttest.New(t)
-	in := holdfasttest.NewInput[int](test)
-	each := holdfast.FlatMap(in.Stream, "each", holdfast.FlatMapFunc[int, string](func(n int, out holdfast.Collector[string]) error {
-		for i := range n {
-			out.Collect(fmt.Sprint(i))
-		}
-		return nil
-	}))
-	counts := countsOf(holdfast.Window(holdfast.KeyBy(each, func(s string) string { return s }), holdfast.TumblingEventTimeWindows(time.Second)))
-	out := holdfasttest.NewOutput(test, sumsOf(counts, func(counted) string { return "all" }, holdfast.TumblingEventTimeWindows(time.Minute)))
-	in.SendAt(100, keys)
-	test.Quiet(5000)
-	in.SendAt(200, keys)
-	test.End()
-	// Each key counts with its first result or its second, and never with both.
-	if got := out.Take(); len(got) != 1 || got[0].Value <= keys || got[0].Value >= 2*keys {
-		t.Errorf("the sums are %v", got)
-	}
-}
-
 func TestU4_AWithdrawnRowLeavesTheTableOfAJoin(t *testing.T) {
 	test := holdfasttest.New(t)
 	in, orders := holdfasttest.NewInput[string](test), holdfasttest.NewInput[string](test)

@@ -55,12 +55,6 @@ func (d *Driver) Missing(now time.Time, view *coordinator.View, jobID string) st
 				return d.lacks(now, j, uid)
 			}
 		}
-		if coordinator.EventTime(j.Spec) && !d.anyRuns(now, jobID, func(s standby) bool { return s.AcceptsTime && coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) }) {
-			return fmt.Sprintf("the job uses event time, but the client library of the program with operator %q is too old for that: build that program with a newer one", w.Vertex.OperatorUid)
-		}
-		if !d.anyRuns(now, jobID, func(s standby) bool { return runs(s, w) }) {
-			return fmt.Sprintf("operator %q exchanges records with other subtasks, but the client library of this program is too old for that: build it with a newer one", w.Vertex.OperatorUid)
-		}
 	}
 	return moreSlots(len(missing), coordinator.CountSubtasks(j))
 }

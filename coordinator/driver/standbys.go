@@ -125,10 +125,9 @@ func (s *slots) pick(view *coordinator.View, want []coordinator.SubtaskRef) (out
 	return out, missing
 }
 
-// `runs` reports whether a stream can run a subtask. The stream's program must contain the code, and the stream's client must
-// support exchanges and event time if the subtask uses those features.
+// `runs` reports whether a stream can run a subtask. The stream's program must contain the code.
 func runs(s standby, w coordinator.SubtaskRef) bool {
-	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain) && (w.Vertex.Region == 0 || s.AcceptsEdges) && (s.AcceptsTime || !coordinator.EventTime(w.Job.Spec))
+	return coordinator.RunsAll(s.OperatorUids, w.Vertex.Chain)
 }
 
 // mayHost reports whether the node of a stream can host the state of a subtask.

@@ -33,6 +33,11 @@ func checkpointsToFiles(s *holdfastv1.JobSpec) bool {
 	return s.GetCheckpoint().GetStorage() == holdfastv1.CheckpointStorage_CHECKPOINT_STORAGE_FILESYSTEM
 }
 
+// IncrementalByDefault reports whether the checkpoints of a job are incremental if its program does not say.
+func IncrementalByDefault(spec *holdfastv1.JobSpec) bool {
+	return spec.GetStateBackend().GetName() != coordinator.MemoryBackend && spec.GetCheckpoint().GetIntervalMs() > 0 && checkpointsToFiles(spec)
+}
+
 // ChooseBackend fills in a job's backend. For a job that starts without state, it also fills in the key groups. `continued` is the
 // job whose state the new job takes over, or nil. hasRocksDB says whether all nodes support the rocksdb backend.
 func ChooseBackend(spec, submitted, continued *holdfastv1.JobSpec, hasRocksDB bool) {

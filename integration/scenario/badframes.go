@@ -245,6 +245,10 @@ func notFound(reason, text string) failure {
 	return failure{code: codes.NotFound, reason: reason, outcome: "final", message: text}
 }
 
+func unsupported(text string) failure {
+	return failure{code: codes.FailedPrecondition, reason: "VERSION_NOT_SUPPORTED", outcome: "final", message: text}
+}
+
 func oldVersion(v string) failure {
 	return failure{
 		code: codes.FailedPrecondition, reason: "VERSION_NOT_SUPPORTED", outcome: "final", metadata: []string{"min", "max"},
@@ -262,6 +266,9 @@ func BadHellos(t *testing.T, c *harness.Cluster) {
 	}{
 		{"version 99", func(h *holdfastv1.Hello) { h.ProtocolVersion = 99 }, oldVersion("99")},
 		{"version 0", func(h *holdfastv1.Hello) { h.ProtocolVersion = 0 }, oldVersion("0")},
+		{"a client of 0.5.0", func(h *holdfastv1.Hello) { h.ClientName, h.ClientVersion = "holdfast-go", "0.5.0" },
+			unsupported("the client holdfast-go 0.5.0 is too old for these nodes; build the program with a client of release 0.6.0 or later " +
+				"(docs/reference/upgrades.md)")},
 		{"unknown job", func(h *holdfastv1.Hello) { h.JobId = "00112233445566778899aabbccddeeff" },
 			notFound("JOB_NOT_FOUND", "no job \"00112233445566778899aabbccddeeff\"; `holdfast list` shows the jobs")},
 		{"no job", func(h *holdfastv1.Hello) { h.JobId = "" }, notFound("JOB_NOT_FOUND", "no job \"\"; `holdfast list` shows the jobs")},

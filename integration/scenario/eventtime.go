@@ -1,9 +1,7 @@
 package scenario
 
 import (
-	"fmt"
 	"math"
-	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
@@ -41,14 +39,8 @@ func EventTime(t *testing.T, c *harness.Cluster) {
 	j := timedJob(t, c)
 	old := j.open()
 	old.send(up(j.hello()))
-	harness.Until(t, "the job to say that the client library is too old", func() error {
-		d, err := c.Describe(j.id)
-		if err == nil && !strings.Contains(d.GetWaitsFor(), "the job uses event time") {
-			err = fmt.Errorf("it waits for %q", d.GetWaitsFor())
-		}
-		return err
-	})
-	old.Break() // the node has asked it for the splits, and would wait for its answer
+	expectFailure(t, "a client without event time", old.End(harness.Patience()),
+		unsupported("the job uses event time, but the client does not set Hello.accepts_time (protocol 15.1)"))
 	h := j.hello()
 	s := j.timed(h)
 	s.await("an assignment", func(m *holdfastv1.HostMessage) bool { return s.take(m) })

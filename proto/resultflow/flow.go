@@ -41,17 +41,15 @@ type Operator struct {
 	Role       Role
 	Definition *holdfastv1.OperatorDefinition
 	// Hold is nil unless the role is Holding. Clients up to release 0.3.0 do not describe their holds.
-	Hold *holdfastv1.Hold
-	// ForOperator is set for the implicit hold of an operator other than a sink.
-	ForOperator bool
-	Inputs      []Input
+	Hold   *holdfastv1.Hold
+	Inputs []Input
 	// Follows is the sink whose topic this source reads, or nil.
 	Follows *Operator
 
 	// Lag is how far the operator's data time trails that of its subtask, because results upstream may still change. OwnLag is how
 	// long the operator may still change a result after its own data time has passed that result. Both are in ms.
 	Lag, OwnLag int64
-	// LongestWait is how long a Holding operator keeps a value at most, in ms. With 0, it passes every value on at once.
+	// LongestWait is how long a Holding operator keeps a value at most, in ms.
 	LongestWait int64
 	// TimeWait is how long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold is upstream.
 	TimeWait int64
@@ -78,10 +76,6 @@ type Input struct {
 
 // Settings are the settings of a job on which the flow depends.
 type Settings struct {
-	// Withdraws is false for a job with the rules of release 0.2.0.
-	Withdraws bool
-	// TimeWaits is false for a job with the behaviour of release 0.3.0. Its holds delay only values, and none for an operator.
-	TimeWaits  bool
 	StrictTime bool
 	// MaxIdleLag is 0 for the default.
 	MaxIdleLag time.Duration
@@ -95,8 +89,8 @@ func (o *Operator) Plan(s Settings) {
 	o.TimeWait = 0
 	for i := range o.Inputs {
 		in := &o.Inputs[i]
-		in.Provisional = s.Withdraws && in.From.EmitsProvisional(in.Side)
-		if s.Withdraws && (!in.Table || !o.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN)) { // such a table holds back no time
+		in.Provisional = in.From.EmitsProvisional(in.Side)
+		if !in.Table || !o.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN) { // such a table holds back no time
 			o.Lag = max(o.Lag, min(in.From.Lag+in.From.OwnLag, MaxLag))
 			o.TimeWait = max(o.TimeWait, in.From.TimeWait)
 		}
@@ -122,10 +116,7 @@ func (o *Operator) planWait(s Settings) {
 	if o.Hold.GetImplicit() {
 		o.LongestWait = cmp.Or(s.MaxIdleLag, DefaultMaxIdleLag).Milliseconds()
 	}
-	if o.ForOperator && !s.TimeWaits {
-		o.LongestWait = 0
-	}
-	if s.TimeWaits && o.Hold != nil && (!o.Hold.GetImplicit() || !s.StrictTime) {
+	if o.Hold != nil && (!o.Hold.GetImplicit() || !s.StrictTime) {
 		o.TimeWait = max(o.TimeWait, o.LongestWait)
 	}
 }

@@ -19,8 +19,6 @@ const deadLetterSuffix = "-dead-letters"
 // functions are asynchronous, so more values may seem provisional than are.
 func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
 	settings := Settings{
-		Withdraws:  true, // results of a job without withdrawals change too
-		TimeWaits:  true,
 		StrictTime: spec.GetStrictTime(),
 		MaxIdleLag: time.Duration(spec.GetMaxIdleLagMs()) * time.Millisecond,
 	}
@@ -39,11 +37,6 @@ func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
 	}
 	Route(all)
 	return byUID
-}
-
-// HoldsForOperator reports whether an operator is the implicit hold of an operator other than a sink. The hold may be nil.
-func HoldsForOperator(uid string, hold *holdfastv1.Hold) bool {
-	return hold.GetImplicit() && !strings.HasSuffix(uid, "-final")
 }
 
 // Withdraws reports whether a job withdraws provisional results.

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -38,7 +39,7 @@ func (s *Services) continued(ctx context.Context, spec *holdfastv1.JobSpec, requ
 	if e != nil {
 		return nil, nil, e
 	}
-	s.inheritKeyGroups(spec, request.Spec, snapshots.OfJob(has[0], nil))
+	jobspec.InheritKeyGroups(spec, request.Spec, snapshots.OfJob(has[0], nil).HashedOperators())
 	for i, snap := range has {
 		// State that the other job had already dropped from its own restore point need not be restored.
 		allow := from.AllowNonRestoredState || i > 0

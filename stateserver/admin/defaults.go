@@ -9,20 +9,18 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 	"github.com/holdfast-io/holdfast/stateserver/link"
-	"github.com/holdfast-io/holdfast/stateserver/snapshots"
 )
 
 // withDirectory returns the submitted specification with this node's checkpoint directory filled in, if the program has not set
 // one.
-func (s *Services) withDirectory(submitted *holdfastv1.JobSpec, version uint32) *holdfastv1.JobSpec {
-	if s.cfg.CheckpointDir == "" || !feature.AutoBackend.EnabledAt(version) || !jobspec.TakesDirectory(submitted) {
+func (s *Services) withDirectory(submitted *holdfastv1.JobSpec) *holdfastv1.JobSpec {
+	if s.cfg.CheckpointDir == "" || !jobspec.TakesDirectory(submitted) {
 		return submitted
 	}
 	if e := s.checkDirectories(s.cfg.CheckpointDir); e != nil {
@@ -35,10 +33,7 @@ func (s *Services) withDirectory(submitted *holdfastv1.JobSpec, version uint32) 
 }
 
 // chooseBackend fills in the backend and the key groups if the program has not set them.
-func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, version uint32) error {
-	if !feature.AutoBackend.EnabledAt(version) {
-		return nil
-	}
+func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) error {
 	// A lagging node would miss the job's settings, and would treat a process that only reconnects as a new version.
 	if _, err := j.ofLeader(ctx, spec.Name); err == nil {
 		ctx, cancel := link.WithReserve(ctx, proposalWait)
@@ -54,13 +49,6 @@ func (j *jobService) chooseBackend(ctx context.Context, spec *holdfastv1.JobSpec
 		jobspec.ChooseBackend(spec, r.Spec, predecessor(view, r, &internalv1.Restore{From: r.Restore}), !lacks)
 	})
 	return nil
-}
-
-// inheritKeyGroups copies the key groups of a snapshot to the job that starts from that snapshot.
-func (s *Services) inheritKeyGroups(spec, submitted *holdfastv1.JobSpec, from *snapshots.Reader) {
-	if feature.AutoBackend.EnabledAt(s.node.ClusterVersion()) {
-		jobspec.InheritKeyGroups(spec, submitted, from.HashedOperators())
-	}
 }
 
 // `predecessor` returns the specification of the previous job with the submitted name, if a new job would inherit that job's state.

@@ -107,7 +107,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	spec, e := j.s.withTraits(j.s.withDirectory(r.Spec, version))
+	spec, e := j.s.withTraits(j.s.withDirectory(r.Spec))
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -143,7 +143,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 			return nil, failure.Status(e)
 		}
 	}
-	if err := j.chooseBackend(ctx, spec, r, version); err != nil {
+	if err := j.chooseBackend(ctx, spec, r); err != nil {
 		return nil, err
 	}
 	if err := checkStorageOfSQL(spec); err != nil {
@@ -235,7 +235,7 @@ func (j *jobService) completeAnswer(ctx context.Context, out *holdfastv1.SubmitR
 // previous job's specification. `was` holds the operators of the snapshot that the submission names, if any.
 func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, was []*holdfastv1.Operator) (settled, before *holdfastv1.JobSpec, e *holdfastv1.Error) {
 	if r.DefaultIncremental && spec.Checkpoint != nil {
-		spec.Checkpoint.Incremental = incrementalByDefault(view, spec, r)
+		spec.Checkpoint.Incremental = jobspec.IncrementalByDefault(spec) // a version that the job knows keeps its own setting
 	}
 	id, unknown := view.JobID(spec.Name)
 	if unknown != nil {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore"
@@ -36,7 +37,7 @@ func (s *Services) restore(ctx context.Context, spec *holdfastv1.JobSpec, reques
 		e.Message = what + ": " + e.Message
 		return nil, nil, e
 	}
-	s.inheritKeyGroups(spec, request.Spec, r)
+	jobspec.InheritKeyGroups(spec, request.Spec, r.HashedOperators())
 	allow := from.AllowNonRestoredState
 	if e := cmp.Or(r.CheckFits(spec, allow), r.CheckFields(spec, allow, request.DroppedStates)); e != nil {
 		e.Message = what + ": " + e.Message

@@ -111,7 +111,7 @@ func (p Planned) Check(ctx context.Context, submitted *holdfastv1.JobSpec, probe
 	if e != nil {
 		return failure.Status(e)
 	}
-	spec, e := s.withTraits(s.withDirectory(submitted, version))
+	spec, e := s.withTraits(s.withDirectory(submitted))
 	if e == nil {
 		spec, e = jobspec.Normalize(spec, version)
 	}

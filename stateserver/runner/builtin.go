@@ -16,8 +16,8 @@ import (
 // builtIn adds a built-in operator of a plan (rule S32).
 func (b *planner) builtIn(step rounds.Step, op *simplev1.BuiltIn, arguments []chain.Input[row]) ([]*stream, error) {
 	in, ok := keyedArguments(arguments, 1)
-	if !ok || !b.plan.GetWithdrawals() {
-		return nil, errors.New("a built-in operator must have one keyed argument, in a plan with withdrawals")
+	if !ok {
+		return nil, errors.New("a built-in operator must have one keyed argument")
 	}
 	spec := builtin.Spec{Name: op.GetName(), Properties: op.GetProperties()}
 	if op.GetAssigner() != nil {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/version"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -143,7 +144,8 @@ func checkPlan(plan *simplev1.Plan) error {
 	case plan.GetAttach() && plan.GetSubmitted() != nil:
 		return errors.New("the plan sets both attach and submitted, but may set only one")
 	}
-	return nil
+	name, release, _ := strings.Cut(plan.GetClient(), " ")
+	return version.CheckClient(name, release)
 }
 
 // `options` returns the program's description of its process.
@@ -159,12 +161,12 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 		}
 	}
 	_, own := plan.GetSettings()["parallelism.default"]
-	name, version, _ := strings.Cut(cmp.Or(plan.GetClient(), "simple-mode"), " ")
+	name, release, _ := strings.Cut(cmp.Or(plan.GetClient(), "simple-mode"), " ")
 	var t ticket
 	x.change(func() { t = x.ticket })
 	return &job.NodeOptions{
 		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
-		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: version,
+		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: release,
 		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Embedder: link{x}, Logger: x.log, Memory: x.cfg.Memory,
 		Reports: plan.GetReports() || plan.GetSubmitted() != nil, Host: probe.Cut(plan.GetHost(), maxName), PID: plan.GetPid(),
 	}
@@ -188,8 +190,6 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 // build creates the graph of a job.
 func (b *planner) build() error {
 	b.env.MaxParallel = int(b.plan.GetMaxParallelism())
-	b.env.Withdrawals = b.plan.GetWithdrawals()
-	b.env.Holds = b.plan.GetHolds()
 	to, err := b.letterSink(b.plan.GetDeadLetters(), b.plan.GetDeadLetterRows())
 	if err != nil {
 		return refusal{fmt.Errorf("the plan cannot run: %w", err)}

@@ -126,8 +126,8 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 	if len(arguments) == 1 {
 		in, _ = arguments[0].(*stream)
 	}
-	if in == nil || !b.plan.GetWithdrawals() {
-		return nil, errors.New("a final step must have one argument without keys, and its plan must enable withdrawals")
+	if in == nil {
+		return nil, errors.New("a final step must have one argument without keys")
 	}
 	var d durations
 	return []*stream{b.graph.Final(step, in, d.of("longest_wait_ms", f.GetLongestWaitMs()))}, d.err
@@ -135,7 +135,7 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 
 // withHolds returns the arguments of a function, and adds holds before a keyed or asynchronous function.
 func (b *planner) withHolds(s *simplev1.Step, uid string, arguments []chain.Input[row]) []chain.Input[row] {
-	if !b.env.Holds || !slices.ContainsFunc(s.GetInputs(), isKeyed) && s.GetFunction().GetCapacity() == 0 {
+	if !slices.ContainsFunc(s.GetInputs(), isKeyed) && s.GetFunction().GetCapacity() == 0 {
 		return arguments
 	}
 	held := make([]chain.Input[row], len(arguments))

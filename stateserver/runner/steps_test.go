@@ -274,7 +274,9 @@ func testClock(t *testing.T, c *harness.Cluster) {
 		t.Skip("it waits for the clock")
 	}
 	b := newBroker(t, []string{"in"})
-	b.write(&kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte("first"), Timestamp: time.UnixMilli(50_000)})
+	for _, key := range []string{"k", "a", "b", "c", "d", "e"} { // in both partitions, so that data time advances
+		b.write(&kgo.Record{Topic: "in", Key: []byte(key), Value: []byte("first"), Timestamp: time.UnixMilli(50_000)})
+	}
 	p := newProgram(t, b.plan(`job_name: "clock"
 		steps { kafka_source { topics: "in" BROKER start { mode: "earliest-offset" } with_keys: true watermarks { idle_ms: 1 quiet_ms: 1 } } }
 		steps { uid: "f" inputs { step: 0 partitioning: PARTITIONING_BY_KEY } function { timers: true states { name: "n" kind: STATE_KIND_VALUE type: "int64" ttl_ms: 20 } } }
@@ -294,7 +296,7 @@ func testClock(t *testing.T, c *harness.Cluster) {
 	}})
 	p.start(c.Addresses()...)
 	p.await("print", 1)
-	same(t, p.await("results", 1), string(list("first")))
+	same(t, p.await("results", 6)[:1], string(list("first")))
 	b.write(&kgo.Record{Topic: "in", Key: []byte("k"), Value: []byte("second"), Timestamp: time.UnixMilli(1000)})
 	same(t, p.await("late", 1), "second")
 }

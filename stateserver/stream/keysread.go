@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/keyedstate"
 	"github.com/holdfast-io/holdfast/keyedstate/byentry"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -113,7 +112,7 @@ const wholeBytes = 3 << 20
 
 // `divides` reports whether this client supports large lists and maps that are stored by entry.
 func (x *session) divides() bool {
-	return x.hello.AcceptsDivided && feature.StateByEntry.EnabledAt(x.node.ClusterVersion())
+	return x.hello.GetAcceptsDivided()
 }
 
 func badGet(g *holdfastv1.Get, err error) *holdfastv1.Error {

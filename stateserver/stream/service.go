@@ -106,6 +106,9 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	if err := o.awaitJob(x); err != nil {
 		return err
 	}
+	if e := x.checkClient(); e != nil {
+		return failure.Status(e)
+	}
 	o.sessions.saw(hello.InstanceId)
 	welcome := o.welcome(x)
 	x.push(welcome)
@@ -116,7 +119,7 @@ func (o *Service) Run(stream holdfastv1.OperatorService_RunServer) error {
 	}()
 	go x.recv(stream)
 	go x.gets.serve()
-	if hello.AcceptsKeepAlive {
+	if hello.GetAcceptsKeepAlive() { // other clients do not expect a second Welcome
 		go x.keepAlive(welcome.GetWelcome())
 	}
 	// Finish resuming before the stream is reported to the leader. Otherwise the stream would look like a standby, and be given a
@@ -188,6 +191,28 @@ func checkHello(h *holdfastv1.Hello) (*holdfastv1.Hello, error) {
 		}
 	}
 	return h, nil
+}
+
+// checkClient refuses a client that is too old, or that lacks a section of the protocol which its operators need.
+func (x *session) checkClient() (e *holdfastv1.Error) {
+	const unsupported = holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED
+	if err := version.CheckClient(x.hello.ClientName, x.hello.ClientVersion); err != nil {
+		return coordinator.Failure(unsupported, err.Error())
+	}
+	x.view(func(view *coordinator.View) {
+		j := view.JobRecord(x.jobID)
+		for _, v := range j.GetVertices() {
+			switch {
+			case !coordinator.RunsAll(x.hello.OperatorUids, v.Chain):
+			case coordinator.EventTime(j.Spec) && !x.hello.GetAcceptsTime():
+				e = coordinator.Failure(unsupported, "the job uses event time, but the client does not set Hello.accepts_time (protocol 15.1)")
+			case v.Region != 0 && !x.hello.GetAcceptsEdges():
+				e = coordinator.Failure(unsupported, fmt.Sprintf("operator %q exchanges records with other subtasks, but the client does not set "+
+					"Hello.accepts_edges (protocol 14.1)", v.OperatorUid))
+			}
+		}
+	})
+	return e
 }
 
 // awaitJob waits until this node knows the job: this node may lag behind the node that answered Submit. Only the leader can say

@@ -156,8 +156,9 @@ func newSession(ctx context.Context, s *Service, hello *holdfastv1.Hello) *sessi
 func (x *session) describe() *internalv1.OperatorStream {
 	s := &internalv1.OperatorStream{
 		SessionId: x.id, JobId: x.jobID, OperatorUids: x.hello.OperatorUids,
-		InstanceId: x.hello.InstanceId, ProcessId: x.hello.ProcessId, AcceptsMoves: x.hello.AcceptsMoves, AcceptsEdges: x.hello.AcceptsEdges, ClientName: x.hello.ClientName,
-		TaskSlots: x.hello.TaskSlots, Release: x.hello.Release, AcceptsTime: x.hello.AcceptsTime, Process: x.process,
+		InstanceId: x.hello.InstanceId, ProcessId: x.hello.ProcessId, AcceptsMoves: x.hello.AcceptsMoves, ClientName: x.hello.ClientName,
+		TaskSlots: x.hello.TaskSlots, Release: x.hello.Release, Process: x.process,
+		AcceptsEdges: true, AcceptsTime: true, // for a leader of release 0.6.0; checkClient has refused a client that lacks what its job needs
 	}
 	x.mu.Lock()
 	defer x.mu.Unlock()

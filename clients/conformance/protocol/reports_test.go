@@ -15,7 +15,6 @@ var punctuation = regexp.MustCompile(`\W`)
 // reports are section 18. integration/e2e/observing checks metrics, dropped records and log lines.
 var reports = []scenario{
 	{"18.3", "the time of a function that does not return is reported", func(r *rig) {
-		r.takesReports = true
 		r.run()
 		r.produce("hold:x")
 		r.holds("x")
@@ -27,7 +26,6 @@ var reports = []scenario{
 		r.op.Release("x")
 	}},
 	{"18.4", "a peek gets what is emitted after it, up to its limit", func(r *rig) {
-		r.takesReports = true
 		r.run()
 		r.produce("a")
 		r.prints("a=1")

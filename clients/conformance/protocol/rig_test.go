@@ -54,8 +54,6 @@ type script struct {
 	holdAcks, holdGets, holdOutput bool
 	// divides: every list and map is read by parts.
 	divides bool
-	// takesReports: the host knows section 18.
-	takesReports bool
 	// loseFrames: what has a seq is lost on its way, as before a stream breaks.
 	loseFrames bool
 	// failing: a Failed is expected.
@@ -157,7 +155,7 @@ func (r *rig) welcome() *holdfastv1.Welcome {
 	return &holdfastv1.Welcome{
 		HeartbeatIntervalMs: 100, SessionTimeoutMs: 10_000, ClusterId: "cluster", ServerVersion: "1",
 		Limits: proto.CloneOf(r.limits), Addresses: []string{r.host.Address},
-		Divides: r.divides, TakesReports: r.takesReports,
+		Divides: true, TakesReports: true,
 	}
 }
 

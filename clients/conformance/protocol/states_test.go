@@ -166,20 +166,6 @@ var states = slices.Concat([]scenario{
 		r.produce("a")
 		r.prints("a=1")
 	}},
-	{"10", "a list above value_bytes ends the attempt", func(r *rig) {
-		r.limits.ValueBytes = 30 // two elements
-		r.checkpointed("--state", "list")
-		r.failing = true
-		r.produce("a", "a")
-		r.prints("a=1", "a=2")
-		r.produce("a")
-		r.sync()
-		r.barrier(1)
-		r.await("Failed, or a flush to refuse", func() bool { return r.token == 0 })
-		if r.failure != nil {
-			r.want("10", "the reason", r.failure.GetError().GetReason(), holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE)
-		}
-	}},
 	{"10", "a key above key_bytes fails the attempt", func(r *rig) {
 		r.limits.KeyBytes = 16
 		r.checkpointed()

@@ -29,7 +29,6 @@ from .engine.job.release import complete
 from .engine.job.uids import judge, numbered, renamed
 from .engine.provisional.consumers import settle_holds
 from .engine.slot.attempt import Program
-from .engine.statecodec.migration import check_accepted
 from .engine.through.through import Ends, align, check_topics, strategies
 from .engine.transport.nodes import check, find
 from .errors import JobProgramError
@@ -245,18 +244,11 @@ class StreamExecutionEnvironment(Settings):
 
         def accept(accepted: job.JobSpec) -> None:
             """Gives each sink the specification that the cluster has stored."""
-            check_accepted(spec, accepted)
-            if spec.strict_time and not accepted.strict_time:
-                raise JobProgramError("the program asks for strict time, which the nodes do not support yet: upgrade them")
-            finals = any(node.flow.hold is not None and not node.flow.hold.implicit for node in self._nodes)
-            if finals and _withdraws(spec) and not _withdraws(accepted):
-                raise JobProgramError("the program uses final(), which the nodes do not support yet: upgrade them")
-            if _has_full_join(spec) and not _has_full_join(accepted):
-                raise JobProgramError("the program uses a full outer join, which the nodes do not support yet: upgrade them")
-            if _has_waiting_join(spec) and not _has_waiting_join(accepted):
-                raise JobProgramError("the program uses wait_for_table, which the nodes do not support yet: upgrade them")
-            if _built_ins(accepted) != _built_ins(spec):
-                raise JobProgramError("the program uses built-in operators, which the nodes do not support yet: upgrade them")
+            if _withdraws(spec) and accepted.operators and not _withdraws(accepted):
+                raise JobProgramError(  # only a node of 0.6.0 lets the program join such a job
+                    "the job has the time rules of release 0.2.0, which this client lacks: upgrade the nodes, or deploy the "
+                    "program as a new release"
+                )
             found = {operator.uid: operator.sink for operator in accepted.operators}
             for node in (*self._nodes, *letter_sinks):
                 if isinstance(node.sink, KafkaSink):
@@ -297,20 +289,6 @@ def _for_exactly_once(connector: Any) -> Any:
 
 def _withdraws(spec: job.JobSpec) -> bool:
     return any(operator.definition.withdraws for operator in spec.operators)
-
-
-def _has_full_join(spec: job.JobSpec) -> bool:
-    return any(operator.definition.right_outer for operator in spec.operators)
-
-
-def _has_waiting_join(spec: job.JobSpec) -> bool:
-    return any(operator.definition.waits_for_table for operator in spec.operators)
-
-
-def _built_ins(spec: job.JobSpec) -> list[str]:
-    """Returns the uids of the built-in operators and of the queries, before or after the nodes have planned those."""
-    uids = (one.sql.query or one.uid for one in spec.operators if one.sql.query or one.built_in.name not in ("", "sql-input"))
-    return list(dict.fromkeys(uids))
 
 
 def _number(variable: str, default: int) -> int:

@@ -59,12 +59,6 @@ class State:
                 table.check_size(table.current, size + 4, table.most(), "an element")
         return held
 
-    def _grown(self, held: Iterable[Any], more: int = 0) -> None:
-        """Checks the size of a list or map after values were added, if its total size is limited."""
-        if not self._copy.divides:
-            encode = self._table.kind.codec.encode
-            self._table.grow(self._table.current, more + sum(len(encode(one)) + PART_BYTES for one in held))
-
     def _now(self) -> int:
         return self._copy.now() if self._ttl_ms else 0
 
@@ -269,7 +263,7 @@ class ListState(State, Generic[T]):
 
     def __init__(self, table: Table, copy: WorkingCopy, ttl: StateTtlConfig | None, default: Any = None) -> None:
         super().__init__(table, copy, ttl, default)
-        self._plain = copy.divides and not self._ttl_ms  # elements need no timestamp, and the whole list has no size limit
+        self._plain = not self._ttl_ms  # elements need no timestamp
 
     def get(self) -> list[T]:
         """Returns a copy of the list."""
@@ -315,8 +309,6 @@ class ListState(State, Generic[T]):
         for held in added:
             entry.value.append((now, held))
         change += added
-        if not self._copy.divides:
-            self._grown(added)
 
     def update(self, values: Iterable[T]) -> None:
         """Replaces the whole list."""
@@ -331,7 +323,6 @@ class ListState(State, Generic[T]):
         entry, now = self._table.current, self._now()
         entry.value = [(now, value) for value in held] or None
         self._table.change(entry, held)
-        self._grown(held)
 
 
 class MapState(State, Generic[K, V]):
@@ -457,8 +448,6 @@ class MapState(State, Generic[K, V]):
                 table.undo.changing(key, ordered, change)
         ordered.insert_run(keys, zip(repeat(table.generation if change.keys().isdisjoint(keys) else 0), held))
         change.update(zip(keys, held))
-        if not self._copy.divides:
-            self._grown(held, sum(map(len, keys)))
 
     def _remove_between(self, first: bytes, end: bytes) -> tuple[list[bytes], list[Any]]:
         """Removes the entries in a range of encoded keys that includes its start and excludes its end, and returns the keys and
@@ -539,5 +528,3 @@ class MapState(State, Generic[K, V]):
         else:
             entry.value[key] = (self._copy.now() if self._ttl_ms else 0, held)
         change[key] = held
-        if held is not None and not self._copy.divides:
-            self._grown((held,), len(key))

@@ -98,7 +98,7 @@ class _Copy(WorkingCopy):
     """Keyed state with the clock of a test."""
 
     def __init__(self, test: StreamTest) -> None:
-        super().__init__(1 << 62, False, divides=True)
+        super().__init__(1 << 62, False)
         self._test, self.value_bytes = test, LIMITS.value_bytes
 
     def host_ms(self) -> int:

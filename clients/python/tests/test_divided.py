@@ -17,7 +17,7 @@ class Node:
     """What a node has of the key "k", and how it answers for parts of it (docs/internals/protocol.md, 5.13)."""
 
     def __init__(self, descriptor):
-        self.copy, self.stored, self.asked = WorkingCopy(1 << 20, False, divides=True), {}, 0
+        self.copy, self.stored, self.asked = WorkingCopy(1 << 20, False), {}, 0
         self.kind = descriptor.table_kind()
         self.table = Table(descriptor.name, 1, self.kind, Keys(), self.copy)
         self.kind.most = 40

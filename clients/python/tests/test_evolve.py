@@ -13,8 +13,6 @@ import pytest
 from keyedstate import opened
 
 import holdfast as hf
-from holdfast._proto import job_pb2 as job
-from holdfast.engine.statecodec.migration import check_accepted
 from holdfast.errors import JobProgramError, StateError
 
 
@@ -267,16 +265,6 @@ def test_every_kind_of_state_migrates():
         hand("k")
         table.current.value = value
         assert read(state) == 2.5
-
-
-def test_node_that_knows_no_migrations_is_refused():
-    spec = job.JobSpec(operators=[job.Operator(uid="a", states=[hf.ValueStateDescriptor("s", float, type_version=1, migrate=in_euros).proto()])])
-    check_accepted(spec, spec)
-    taken = job.JobSpec()
-    taken.CopyFrom(spec)
-    taken.operators[0].states[0].ClearField("migrates")
-    with pytest.raises(JobProgramError, match="state 's' of operator 'a' has migrate="):
-        check_accepted(spec, taken)
 
 
 def test_operator_state_migrates(monkeypatch):

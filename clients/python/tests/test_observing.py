@@ -58,13 +58,11 @@ def test_sample_of_a_failed_record_outlives_its_attempt(host, kafka, monkeypatch
     with ThreadPoolExecutor() as threads:
         threads.submit(env.execute, "sampled")
         try:
-            first = host.stream(takes_reports=False)  # so the sample still waits when the attempt ends
+            first = host.stream()
             first.assign(10, "sampled")
             assert passed.wait(DEADLINE)
             first.send(revoke={})
-            first.end()
-            second = host.stream(takes_reports=True)
-            assert second.samples.get(timeout=DEADLINE).value == "thirteen"
+            assert first.samples.get(timeout=DEADLINE).value == "thirteen"
         finally:
             env.stop()
 

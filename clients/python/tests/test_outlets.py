@@ -55,7 +55,7 @@ class Chain:
         link = SimpleNamespace(send=lambda message: self.batches.append(message.sink_output.batch))
         published = Published(assign, SimpleNamespace(limits=LIMITS), link, self.inbox)
         published.pace.room = BATCH_BYTES
-        task = self.task = Task(assign, {}, WorkingCopy(1 << 30, False, divides=True), published, self._fetch)
+        task = self.task = Task(assign, {}, WorkingCopy(1 << 30, False), published, self._fetch)
         next(node for node in env._nodes if node.uid == "join").receive(task, inputs)
         for output in task.outputs:
             output.open(published, self.inbox)

@@ -161,13 +161,13 @@ def test_record_that_ended_attempts_is_named(host, kafka):
 
 
 def test_record_is_looked_for_after_a_value_that_was_too_large(host, kafka, monkeypatch, caplog):
-    """Of a list that grows the nodes know only that it is too large."""
+    """Of a value that grows the nodes know only that it is too large."""
     monkeypatch.setattr(jobreport, "SOON", 0.05)
     host.description = job.JobDescription(summary=dict(status=job.JOB_STATUS_SUSPENDED), reason=dict(reason="ERROR_REASON_VALUE_TOO_LARGE"))
 
-    @hf.stateful(seen=hf.ListStateDescriptor("count", str))
+    @hf.stateful(seen=hf.ValueStateDescriptor("count", str, default=""))
     def remember(word, seen):
-        seen.add(word * 60_000)
+        seen.update(seen.value() + word * 60_000)
 
     kafka.write("grows", "a", "b", "a", "a", "b")
     stream, running = run(host, kafka, "grows", lambda env, source: env.from_source(source).key_by(str).flat_map(remember, uid="counter").print())

@@ -267,14 +267,6 @@ def test_a_value_above_the_limit_fails_at_its_record(kind):
     assert f"of the key '{kind}' would have 1400" in test.notices("keep")["failed"]
 
 
-@pytest.mark.parametrize("kind", ["list", "map"])
-def test_a_list_or_map_that_is_bounded_as_a_whole_fails_at_the_record_that_fills_it(kind):
-    test = StreamTest(lambda texts: texts.key_by(lambda _: kind).process(Keep()), configure=letters)
-    test._task.copy.divides = False
-    test.send("a" * 60_000, "b" * 60_001, "c" * 60_002, "d")
-    assert test.output() == [60_000, 60_001, 1]
-
-
 @pytest.mark.parametrize("build", [lambda windows: windows.sum(), lambda windows: windows.early_results(9).sum()])
 def test_an_accumulator_above_the_limit_fails_at_its_record(build):
     test = StreamTest(lambda texts: build(windows_of(texts)).map(len), configure=letters)

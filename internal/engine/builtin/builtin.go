@@ -63,7 +63,6 @@ func Add(in *Input, uid string, spec Spec) (*Output, error) {
 		return nil, fmt.Errorf("%s: %w", spec.Name, err)
 	}
 	out.Node.Name = strings.ToUpper(spec.Name[:1]) + spec.Name[1:] + ": " + uid
-	out.Graph.NeedsWithdrawals = true
 	return out.Returns(rounds.Rows{}), nil
 }
 

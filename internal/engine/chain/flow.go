@@ -30,7 +30,7 @@ func (n *Node) upserts() bool { return !n.takesLetters() && hasKey(n.SinkConnect
 
 // planFlow works out what reaches an operator. Its inputs must have been planned.
 func (g *Graph) planFlow(n *Node) {
-	n.Flow = resultflow.Operator{Role: n.role(), Definition: n.Definition(), Hold: n.hold(), ForOperator: resultflow.HoldsForOperator(n.UID, n.hold())}
+	n.Flow = resultflow.Operator{Role: n.role(), Definition: n.Definition(), Hold: n.hold()}
 	for _, in := range n.Inputs {
 		n.Flow.Inputs = append(n.Flow.Inputs, resultflow.Input{From: &in.From.Flow, Side: in.side, Table: in.Table})
 	}
@@ -43,7 +43,7 @@ func (g *Graph) planFlow(n *Node) {
 }
 
 func (g *Graph) flowSettings() resultflow.Settings {
-	return resultflow.Settings{Withdraws: g.Withdrawals, TimeWaits: g.Holds, StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag}
+	return resultflow.Settings{StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag}
 }
 
 // planWithdrawals plans the flow of an operator, and completes the settings that follow from it.
@@ -54,7 +54,7 @@ func (g *Graph) planWithdrawals(n *Node) {
 			n.MaxParallel = in.From.keyGroups()
 		}
 	}
-	if d := n.Definition(); d != nil && g.Withdrawals {
+	if d := n.Definition(); d != nil {
 		d.Withdraws = true
 		d.DataTimeLagMs = uint64(n.Flow.Lag)
 	}
@@ -88,10 +88,6 @@ func (n *Node) needsStamps(input int) bool {
 	return input < len(n.Flow.Inputs) && n.Flow.Inputs[input].Stamped
 }
 
-// KnowsWithdrawals reports whether the program's client supports withdrawals. If not, the program's operators must declare no state
-// for withdrawals.
-func (op *Operator) KnowsWithdrawals() bool { return op.graph.Withdrawals }
-
 // MayBeProvisional reports whether the values of a stream can be provisional. It is called while the graph is built, and assumes that
 // every function without keys is stateless.
 func (s *Stream[T]) MayBeProvisional() bool {
@@ -102,7 +98,7 @@ func (s *Stream[T]) MayBeProvisional() bool {
 		}
 	}
 	g.planned = len(g.Nodes)
-	return g.Withdrawals && slices.ContainsFunc(s.Parts, func(p Part[T]) bool { return p.out.Node.Flow.EmitsProvisional(p.out.side) })
+	return slices.ContainsFunc(s.Parts, func(p Part[T]) bool { return p.out.Node.Flow.EmitsProvisional(p.out.side) })
 }
 
 // HasEarlyResults reports whether any window emits early results.

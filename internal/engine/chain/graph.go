@@ -27,14 +27,6 @@ type Graph struct {
 	ExactlyOnce bool
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
-	// Withdrawals reports whether the program can handle withdrawals. It is false only for a program in the simple mode whose
-	// client does not support withdrawals.
-	Withdrawals bool
-	// Holds is set if functions wait for final results, and their time for the data. It is false only for a program in the simple mode
-	// whose client is from release 0.3.0 or earlier.
-	Holds bool
-	// NeedsWithdrawals is set if the program asks for final results, which a cluster without withdrawals cannot provide.
-	NeedsWithdrawals bool
 
 	// RecordErrors is the job's action for failed records, or nil if ErrorSettings determine the action.
 	RecordErrors  *ErrorAction
@@ -57,7 +49,7 @@ type Graph struct {
 
 // NewGraph returns a graph without operators.
 func NewGraph() *Graph {
-	return &Graph{Withdrawals: true, Holds: true, Checkpoint: &holdfastv1.CheckpointConfig{}, Policies: map[string]ErrorAction{}, writers: map[io.Writer]*lineWriter{}}
+	return &Graph{Checkpoint: &holdfastv1.CheckpointConfig{}, Policies: map[string]ErrorAction{}, writers: map[io.Writer]*lineWriter{}}
 }
 
 // AutoParallelism leaves the parallelism to the cluster.

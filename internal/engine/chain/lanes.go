@@ -36,7 +36,6 @@ func (e Envelope) InLaneOf(op *Operator) Envelope {
 
 // HoldKey returns the key of the current value for a hold with Keying.ByOrigin. It is empty for a final value without a lane.
 func (t *Task) HoldKey(inLanes bool) []byte {
-	inLanes = inLanes && t.Runtime.HasLanes()
 	switch own, s := t.envelope.label, t.Label().GetStamp(); {
 	case inLanes && own != nil && own.Lane != nil:
 		return own.Lane

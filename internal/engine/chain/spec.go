@@ -55,10 +55,7 @@ func (g *Graph) DescribeOperator(jobName string, n *Node) (*holdfastv1.Operator,
 	op := &holdfastv1.Operator{
 		Uid: n.UID, Name: n.Name, NewChain: n.apart(), Parallelism: uint32(g.ParallelismOf(n)), MaxParallelism: uint32(cmp.Or(n.MaxParallel, g.MaxParallel)),
 	}
-	op.AutoParallelism, op.Definition = g.isAuto(n), n.Definition()
-	if g.Holds {
-		op.Hold = n.hold()
-	}
+	op.AutoParallelism, op.Definition, op.Hold = g.isAuto(n), n.Definition(), n.hold()
 	for _, in := range n.Inputs {
 		op.Inputs = append(op.Inputs, &holdfastv1.OperatorInput{
 			OperatorUid: in.From.UID, Partitioning: in.partitioning, KeyType: in.KeyType, Table: in.Table, Functions: in.functions,

@@ -126,15 +126,6 @@ func (op *Operator) Known(index int) (workingcopy.Entry, error) {
 	return e, op.Runtime.Fetch()
 }
 
-// Growing returns the current key's entry in a list or map that is about to grow. Growing fetches the value only if the size must
-// be checked right away, in order to identify the record that makes the value too large.
-func (op *Operator) Growing(index int) (workingcopy.Entry, error) {
-	if op.Runtime != nil && (op.guard != nil || op.Runtime.LooksAtSizes()) && !op.Runtime.Divides() {
-		return op.Known(index)
-	}
-	return op.Entry(index)
-}
-
 // StateError adds the name of a state and the failed action to an error. It returns nil if err is nil.
 func (op *Operator) StateError(index int, what string, err error) error {
 	if err == nil {

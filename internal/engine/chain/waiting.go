@@ -79,7 +79,7 @@ func IsRelease(timer workingcopy.Timer, domain slot.Domain) bool {
 // OpenWaiting declares the state that holds waiting records, if the operator is a user's function with timers. Call OpenWaiting
 // once the function is open.
 func (op *Operator) OpenWaiting() (err error) {
-	if !op.Timed || !op.Fires || !op.Keyed || op.BuiltIn || !op.KnowsWithdrawals() || op.graph.OpenWaiting == nil {
+	if !op.Timed || !op.Fires || !op.Keyed || op.BuiltIn || op.graph.OpenWaiting == nil {
 		return nil
 	}
 	op.Opened = false

@@ -46,8 +46,6 @@ type Cluster struct {
 	Faults    Faults
 	// Checkpoints is set if the job takes checkpoints.
 	Checkpoints bool
-	// Divides tells clients that lists and maps may exceed the limit of a value. The cluster still keeps them whole.
-	Divides bool
 	// Interval is the minimum time between two checkpoints.
 	Interval time.Duration
 	// Forgetful makes the cluster acknowledge changes and discard those changes, for benchmarks of clients.
@@ -162,7 +160,7 @@ func (c *Cluster) Run(s holdfastv1.OperatorService_RunServer) error {
 	defer c.leave(l)
 	go l.write()
 	l.send(&holdfastv1.HostMessage_Welcome{Welcome: &holdfastv1.Welcome{
-		HeartbeatIntervalMs: 1000, SessionTimeoutMs: 10000, Addresses: c.Addresses, Divides: c.Divides,
+		HeartbeatIntervalMs: 1000, SessionTimeoutMs: 10000, Addresses: c.Addresses, Divides: true, TakesReports: true,
 		Limits: &holdfastv1.Limits{
 			KeyBytes: 4 << 10, ValueBytes: 128 << 10, OperatorStateBytes: 128 << 10,
 			FlushBytes: 256, FlushesInFlight: framesInFlight, FlushBytesInFlight: 1024, GetKeys: 20,

@@ -150,7 +150,7 @@ func (s *generations) serve(ctx context.Context, job *holdfastv1.AttachedJob) {
 	e.Log.Info("attached", "job", s.a.Job, "job_id", job.GetJobId(), "generation", job.GetGeneration())
 	e.health.admitted()
 	spec := &holdfastv1.JobSpec{Name: s.a.Job, RecordErrorAction: job.GetRecordErrorAction()}
-	r := &reporter{env: e, addresses: s.addresses, jobID: job.GetJobId(), busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
+	r := &reporter{env: e, addresses: s.addresses, jobID: job.GetJobId(), busy: new(atomic.Int32)}
 	reports, stopReports := context.WithCancel(ctx)
 	go func() { _ = r.run(reports) }() // ignore the error: a problem stops the job's own program, but not this one
 	go func() {

@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"os/signal"
@@ -77,14 +76,13 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	if err != nil {
 		return err
 	}
-	taken := submitted.GetSpec()
-	if err := cmp.Or(checkMigrations(spec, taken), checkStrictTime(spec, taken), checkFullJoins(spec, taken), checkWaitingJoins(spec, taken), e.checkWithdrawals(spec, taken)); err != nil {
+	if err := checkWithdrawals(spec, submitted.GetSpec()); err != nil {
 		return err
 	}
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
-	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec), looksAtSizes: new(atomic.Bool)}
+	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec)}
 	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(submitted.GetSpec())
 	r.restarted = submitted.GetJoined() && !request.GetStandsBy()
 	return r.beside(ctx, func(ctx context.Context) error {
@@ -144,8 +142,7 @@ func (e *Environment) submit(ctx context.Context, addresses *slot.Addresses, req
 	}
 }
 
-// settleSinks replaces the sinks' specifications with the versions that the cluster has stored. A node of an earlier release does
-// not return those versions.
+// settleSinks replaces the sinks' specifications with the versions that the cluster has stored.
 func (e *Environment) settleSinks(spec *holdfastv1.JobSpec) {
 	for _, o := range spec.GetOperators() {
 		for _, n := range e.Nodes {

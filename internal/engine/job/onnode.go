@@ -125,7 +125,7 @@ func (e *Environment) ExecuteSources(ctx context.Context, jobID string, slots in
 	e.LogLines = nil // the program logs these lines, and forwards them itself
 	e.Slots = 0      // the variable applies only to the program's own slots
 	e.health.admitted()
-	r := &reporter{env: e, addresses: slot.NewAddresses(e.Addresses), jobID: jobID, busy: new(atomic.Int32), looksAtSizes: new(atomic.Bool)}
+	r := &reporter{env: e, addresses: slot.NewAddresses(e.Addresses), jobID: jobID, busy: new(atomic.Int32)}
 	work := func(ctx context.Context) error {
 		return e.runSlots(ctx, &holdfastv1.JobSpec{Name: e.JobName}, e.Nodes, r, slots)
 	}

@@ -35,9 +35,6 @@ type reporter struct {
 	// records through a topic.
 	busy      *atomic.Int32
 	publishes bool
-	// looksAtSizes is set once a value has become too large, and makes the slots check sizes to find the record at fault. The
-	// reporter shares the flag with the slots because the value may have been in another process.
-	looksAtSizes *atomic.Bool
 	// boundedFiles is set if this process reads a bounded set of files. `quiet` is set if another reporter logs the job's problems.
 	boundedFiles, quiet bool
 	// `restarted` is set if the program has just started, and has joined a job that existed.
@@ -138,9 +135,6 @@ func (r *reporter) report(job *holdfastv1.JobDescription) {
 	}
 	if job.GetSummary().GetStatus() == holdfastv1.JobStatus_JOB_STATUS_SUSPENDED {
 		name, why := job.GetSummary().GetName(), job.GetReason()
-		if why.GetReason() == holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE {
-			r.looksAtSizes.Store(true)
-		}
 		text := fmt.Sprintf("the job %s is SUSPENDED: %s: %s", name, slot.ReasonName(why.GetReason()), why.GetMessage())
 		if !strings.Contains(text, "holdfast resume") {
 			text += fmt.Sprintf("; `holdfast resume %s` continues", name)

@@ -21,7 +21,7 @@ func (e *Environment) runSlots(ctx context.Context, spec *holdfastv1.JobSpec, no
 	cfg := slot.Config{
 		Dial: e.dial, Addresses: r.addresses, JobID: r.jobID, ProcessID: e.ProcessID, Convoy: new(reading.Convoy), Process: e.process(), LogLines: e.LogLines,
 		ClientName: "holdfast-go", Version: version.Version, Logger: e.Log, WorkingCopyBytes: e.CopyBytes, FlushDelay: e.FlushDelay,
-		Sources: map[string]source.Source{}, Busy: r.busy, LooksAtSizes: r.looksAtSizes, TaskSlots: uint32(e.Slots), Began: e.health.began, Failed: e.health.failed,
+		Sources: map[string]source.Source{}, Busy: r.busy, TaskSlots: uint32(e.Slots), Began: e.health.began, Failed: e.health.failed,
 	}
 	local := map[string]*chain.Node{}
 	for _, n := range nodes {

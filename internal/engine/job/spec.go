@@ -5,12 +5,12 @@ import (
 	"fmt"
 	"math"
 	"regexp"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 var jobNamePattern = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._ -]{0,127}$`)
@@ -72,67 +72,12 @@ func (e *Environment) DescribeClasses(uid string, schemas map[string]string) {
 	e.schemas[uid] = schemas
 }
 
-// checkMigrations returns an error if the cluster has dropped the migrations from the job's specification. A node of an earlier
-// release drops migrations because that release does not support them, and the program would then misread old values.
-func checkMigrations(spec, taken *holdfastv1.JobSpec) error {
-	known := map[string]bool{}
-	each := func(s *holdfastv1.JobSpec, do func(name string, older []*holdfastv1.MigratedType)) {
-		for _, o := range s.GetOperators() {
-			for _, d := range o.GetStates() {
-				do(o.GetUid()+"\x00"+d.GetName(), d.GetMigrates())
-			}
-			for _, d := range o.GetOperatorStates() {
-				do(o.GetUid()+"\x00"+d.GetName(), d.GetMigrates())
-			}
-		}
-	}
-	each(taken, func(name string, older []*holdfastv1.MigratedType) { known[name] = len(older) > 0 })
-	var err error
-	each(spec, func(name string, older []*holdfastv1.MigratedType) {
-		if len(older) > 0 && !known[name] {
-			err = &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-				Message: "the node runs an earlier release, which does not support state migrations; upgrade all nodes first"}
-		}
-	})
-	return err
-}
-
-// checkStrictTime returns an error if the cluster has dropped strict time from the job's specification.
-func checkStrictTime(spec, taken *holdfastv1.JobSpec) error {
-	if !spec.GetStrictTime() || taken.GetStrictTime() {
+// checkWithdrawals returns an error if a node of release 0.6.0 has let the program join a job that does not withdraw results. Later nodes
+// make the program a new version.
+func checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {
+	if !resultflow.Withdraws(spec) || resultflow.Withdraws(taken) || taken == nil {
 		return nil
 	}
 	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		Message: "the node runs an earlier release, which does not support strict time; upgrade all nodes first"}
-}
-
-// checkFullJoins returns an error if the cluster has dropped the right side of a full outer join from the job's specification.
-func checkFullJoins(spec, taken *holdfastv1.JobSpec) error {
-	isFull := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetRightOuter() }
-	if !slices.ContainsFunc(spec.GetOperators(), isFull) || slices.ContainsFunc(taken.GetOperators(), isFull) {
-		return nil
-	}
-	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		Message: "the cluster has nodes of an earlier release, which does not support full outer joins; upgrade all nodes first"}
-}
-
-// checkWaitingJoins returns an error if the cluster has dropped the wait of a table join from the job's specification.
-func checkWaitingJoins(spec, taken *holdfastv1.JobSpec) error {
-	waits := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetWaitsForTable() }
-	if !slices.ContainsFunc(spec.GetOperators(), waits) || slices.ContainsFunc(taken.GetOperators(), waits) {
-		return nil
-	}
-	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		Message: "the cluster has nodes of an earlier release, whose table joins cannot wait for their tables; upgrade all nodes first"}
-}
-
-// checkWithdrawals returns an error if the job asks for final results but the cluster has dropped withdrawals from the job's
-// specification.
-func (e *Environment) checkWithdrawals(spec, taken *holdfastv1.JobSpec) error {
-	withdraws := func(o *holdfastv1.Operator) bool { return o.GetDefinition().GetWithdraws() }
-	if !e.NeedsWithdrawals || !slices.ContainsFunc(spec.GetOperators(), withdraws) || slices.ContainsFunc(taken.GetOperators(), withdraws) {
-		return nil
-	}
-	return &slot.FatalError{Reason: holdfastv1.ErrorReason_ERROR_REASON_VERSION_NOT_SUPPORTED,
-		Message: "the cluster has nodes of an earlier release, which does not support final(); upgrade all nodes first"}
+		Message: "the job has the time rules of release 0.2.0, which this client lacks; upgrade the nodes, or deploy the program as a new release"}
 }

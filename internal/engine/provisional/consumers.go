@@ -47,7 +47,6 @@ func Final[T any](s *chain.Stream[T], uid string, longestWait time.Duration, cod
 	if longestWait < 0 || longestWait%time.Millisecond != 0 {
 		s.Graph.Problem(fmt.Errorf("the longest wait of operator %q must be whole milliseconds and not negative, got %s", uid, longestWait))
 	}
-	s.Graph.NeedsWithdrawals = true
 	return addHold(s, nil, uid, longestWait, &Hold[T]{newCodec: codec})
 }
 
@@ -91,7 +90,7 @@ func BeforeCountWindow[T any](in chain.Input[T], uid string) chain.Input[T] {
 
 func holdParts[T any](in chain.Input[T], uid string, template Hold[T]) chain.Input[T] {
 	held := in.DataStream().ReplaceParts(func(part *chain.Stream[T]) *chain.Stream[T] {
-		if !part.Graph.Holds || !part.MayBeProvisional() || part.HasRevisions() {
+		if !part.MayBeProvisional() || part.HasRevisions() {
 			return part
 		}
 		h := template

@@ -5,6 +5,4 @@
 //   - [Lifetime] says in which [Phase] a window is, and sets the [Timer] that moves it on.
 //   - [Inputs] keeps their provisional inputs apart, and [Late] counts the records that they cannot use.
 //   - [Hold] delays results for consumers that cannot take them back.
-//
-// The behaviour of release 0.2.0 is one edition of these rules.
 package provisional

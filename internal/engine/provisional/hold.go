@@ -103,7 +103,7 @@ func (h *Hold[T]) takeFinalInLane(v T) error {
 // isRequested reports whether a provisional value passes at once, because the program has asked for early results or lateness. In strict
 // time nothing else makes a result change.
 func (h *Hold[T]) isRequested(s *stamp.Stamp) bool {
-	return h.consumer != anyConsumer && s.Requested || h.consumer.isOperator() && h.op.Runtime.StrictTime() || h.op.Node.Flow.LongestWait == 0
+	return h.consumer != anyConsumer && s.Requested || h.consumer.isOperator() && h.op.Runtime.StrictTime()
 }
 
 func (h *Hold[T]) takeRequested(v T) error {

@@ -71,7 +71,7 @@ type Inputs struct {
 // earlier version of the program declared the state.
 func OpenInputs(op *chain.Operator) (*Inputs, error) {
 	p := &Inputs{op: op}
-	if !op.KnowsWithdrawals() || op.Runtime != nil && !op.Runtime.HasState(op.UID, InputsState) {
+	if op.Runtime != nil && !op.Runtime.HasState(op.UID, InputsState) {
 		return p, nil
 	}
 	var err error
@@ -91,7 +91,7 @@ func (p *Inputs) Exist() bool { return p.index != nil }
 
 // Expected reports whether the operator can get provisional values in this attempt.
 func (p *Inputs) Expected() bool {
-	return p.index != nil && editionOf(p.op).flowOf(p.op).HasProvisionalInput()
+	return p.index != nil && p.op.Node.Flow.HasProvisionalInput()
 }
 
 // Admission says what an operator must do with the current value.
@@ -155,9 +155,6 @@ func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
 	}
 	rt := p.op.Runtime
 	size := e.CellBytes(string(key), value)
-	if !rt.Divides() {
-		size = 2 * e.MapBytesWith(string(key), value)
-	}
 	if rt.CheckValueBytes(size) != nil || len(a.Replaced) == 0 && !p.index.hasRoom() {
 		return false, p.overflow(a.input.Time)
 	}

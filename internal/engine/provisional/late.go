@@ -50,7 +50,7 @@ func revisionRemedy(op *chain.Operator, label *slot.Label) string {
 	if label.Stamp != nil {
 		return "The earlier result was treated as final, because its source was silent for longer than pipeline.max-idle-lag or the state was near a limit"
 	}
-	return editionOf(op).revisionRemedy
+	return "If it has passed a keyed function, an asynchronous call or a topic, put final() before that"
 }
 
 // Late is like CountLate, and also samples the record. v is the record's value, which would have gone into the named state.

@@ -28,9 +28,7 @@ type Lifetime struct {
 	op         *chain.Operator
 	inputs     *Inputs
 	processing bool
-	// keepsClosed is set if windows expire by data time instead of the watermark.
-	keepsClosed bool
-	lateness    int64
+	lateness   int64
 	// grace is the extra time, 0 or 1 ms, by which data time must pass a window. It is 1 for sessions, because a value right after a
 	// session's last ms still joins the session.
 	grace int64
@@ -40,15 +38,21 @@ type Lifetime struct {
 	earlyEvery int64
 }
 
+// RemembersSessions reports whether a record that belongs to an expired session is late. In strict time it begins a new session, as in
+// Flink.
+func (l *Lifetime) RemembersSessions() bool {
+	rt := l.op.Runtime
+	return rt != nil && !l.processing && !rt.StrictTime()
+}
+
 // OpenLifetime returns the Lifetime of the windows that the operator's definition describes.
 func OpenLifetime(op *chain.Operator, inputs *Inputs) *Lifetime {
-	d, edition := op.Node.Definition(), editionOf(op)
+	d := op.Node.Definition()
 	l := &Lifetime{
 		op: op, inputs: inputs, processing: d.GetWindows().GetProcessingTime(),
 		lateness: int64(d.GetAllowedLatenessMs()), earlyEvery: int64(d.GetEarlyResultsMs()),
 	}
-	l.keepsClosed = !l.processing && edition.keepsClosedWindows(d.GetLateOutput())
-	l.grace = max(edition.flowOf(op).OwnLag-l.lateness, 0)
+	l.grace = max(op.Node.Flow.OwnLag-l.lateness, 0)
 	if op.Runtime != nil {
 		l.discardedThrough = op.Runtime.ClosedThrough(op.UID)
 	}
@@ -96,7 +100,7 @@ func (l *Lifetime) Now() Moment {
 		m.Reached = l.op.Runtime.ProcessingTime() - 1
 	}
 	switch {
-	case !l.keepsClosed:
+	case l.processing:
 		m.horizon = m.Reached
 	case m.horizon != chain.BeginOfTime && m.horizon != chain.EndOfTime:
 		m.horizon -= l.grace

@@ -44,8 +44,7 @@ func (r *Result) IsCorrection() bool { return r.Revision && r.Reason == Due }
 //
 // For each record and timer, call Begin, then Withdraw and Emit, and then End.
 type Results struct {
-	op      *chain.Operator
-	edition *edition
+	op *chain.Operator
 	// stamps is set if a consumer needs stamps.
 	stamps bool
 	// unstampedThrough is the time up to which an earlier version of the program has emitted results without stamps.
@@ -59,8 +58,8 @@ type Results struct {
 // OpenResults calls [UseDataTime], and returns the operator's Results.
 func OpenResults(op *chain.Operator) *Results {
 	UseDataTime(op)
-	flow := editionOf(op).flowOf(op)
-	r := &Results{op: op, edition: editionOf(op), stamps: op.Runtime != nil && flow.Stamps, ownLag: flow.OwnLag}
+	flow := &op.Node.Flow
+	r := &Results{op: op, stamps: op.Runtime != nil && flow.Stamps, ownLag: flow.OwnLag}
 	if r.stamps {
 		r.unstampedThrough = op.Runtime.UnstampedThrough(op.UID)
 		r.invariants = newInvariants(op)
@@ -71,7 +70,7 @@ func OpenResults(op *chain.Operator) *Results {
 // UseDataTime gives an operator data time and timers. Call it before declaring any state.
 func UseDataTime(op *chain.Operator) {
 	op.BuiltIn, op.Timed = true, true
-	op.Lag = editionOf(op).flowOf(op).Lag
+	op.Lag = op.Node.Flow.Lag
 }
 
 // CanWithdraw reports whether any consumer takes withdrawals. If not, an operator need not work out what to withdraw.
@@ -151,7 +150,7 @@ func (r *Results) labelOf(result *Result) *slot.Label {
 	case r.stamps || !r.op.Node.Flow.HasEventWindows():
 		return slot.Plain // the earlier result cannot be withdrawn, and this one would be lost if it counted as late
 	}
-	return r.edition.allowedRevision
+	return slot.Revised
 }
 
 func (r *Results) isProvisional(result *Result) bool {
@@ -207,8 +206,9 @@ func (r *Results) NoticeCorrection(window fmt.Stringer) {
 	if op.Runtime.Noticed(op.UID, kind) {
 		return
 	}
-	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("the input of the window %s%s changed after the window had closed, so its whole result was emitted again. %s",
-		window, keyPhrase(op, "of"), r.edition.revisionEffect))
+	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("the input of the window %s%s changed after the window had closed, so its whole result was emitted again. "+
+		"Later windows, joins and upsert tables replace the earlier result. Kafka and printed output get both, unless final() comes before them",
+		window, keyPhrase(op, "of")))
 }
 
 // keyPhrase names the current key for a notice. A window over all keys has none.

@@ -24,9 +24,7 @@ type waitingWatermark struct{ time, until int64 }
 
 // WaitForData makes the operator's watermark follow data time minus `lag`. It waits for at most `longest` ms by the clock.
 func (o *Timed) WaitForData(lag, longest int64) {
-	if o.rt.Withdraws() { // otherwise no value is held
-		o.dataWait = &dataWait{lag: lag, longest: longest, reached: math.MinInt64}
-	}
+	o.dataWait = &dataWait{lag: lag, longest: longest, reached: math.MinInt64}
 }
 
 // watermarkOf returns the function's watermark once the subtask has got w.

@@ -136,9 +136,6 @@ func (a *attempt) handleCurrent(msg *holdfastv1.HostMessage) error {
 		}
 		return a.end()
 	case *holdfastv1.HostMessage_Refused:
-		if m.Refused.GetError().GetReason() == holdfastv1.ErrorReason_ERROR_REASON_VALUE_TOO_LARGE {
-			a.slot.cfg.LooksAtSizes.Store(true)
-		}
 		a.log.Error("a flush was refused", "seq", m.Refused.GetSeq(), "reason",
 			ReasonName(m.Refused.GetError().GetReason()), "error", m.Refused.GetError().GetMessage())
 		return a.end()

@@ -47,7 +47,7 @@ func (rt *Runtime) AddFlushedHolder(h Holder) {
 // MayHold reports whether a Holder may keep values of the given total size.
 func (rt *Runtime) MayHold(bytes int) bool {
 	a := rt.a
-	return bytes <= min(holdBytes, a.memory.room/4) && a.checkpoints() && rt.Divides() && !a.reports.on && !a.memory.tight
+	return bytes <= min(holdBytes, a.memory.room/4) && a.checkpoints() && !a.reports.on && !a.memory.tight
 }
 
 // `spill` moves all held values into state.

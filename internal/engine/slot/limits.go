@@ -1,8 +1,6 @@
 package slot
 
-import (
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
-)
+import holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 
 // `limits` holds the limits defined in docs/internals/protocol.md, section 10.
 type limits struct {
@@ -11,8 +9,6 @@ type limits struct {
 	inFlight, getKeys    int
 	operatorState        int
 	outputsInFlight      int
-	// `divides` is set if lists and maps may exceed the size limit of a value.
-	divides bool
 }
 
 func defaultLimits() limits {
@@ -26,7 +22,6 @@ func defaultLimits() limits {
 // limitsFrom returns the limits in a Welcome, with defaults for the limits that the host omits.
 func limitsFrom(w *holdfastv1.Welcome) limits {
 	out, l := defaultLimits(), w.GetLimits()
-	out.divides = w.GetDivides()
 	set := func(to *int, v uint32) {
 		if v != 0 {
 			*to = int(v)

@@ -68,11 +68,8 @@ func (s *session) sendSamples(ctx context.Context, gen uint64, wait time.Duratio
 	}
 }
 
-// addReports adds the reports of section 18 of the protocol to a heartbeat, if the host accepts reports.
+// addReports adds the reports of section 18 of the protocol to a heartbeat.
 func (s *session) addReports(h *holdfastv1.Heartbeat) {
-	if !s.takesReports.Load() {
-		return
-	}
 	h.Samples, h.LogLines = s.samples.Take(), s.cfg.LogLines.Take()
 	if p := s.probe.Load(); p != nil && h.Source != nil {
 		p.Report(h.Source)
@@ -82,7 +79,5 @@ func (s *session) addReports(h *holdfastv1.Heartbeat) {
 // sendReports sends the samples and log lines at once. An attempt calls sendReports before ending, because the process may exit
 // along with the attempt.
 func (a *attempt) sendReports() {
-	if s := a.slot.session; s.takesReports.Load() {
-		s.beat(a.link.gen)
-	}
+	a.slot.session.beat(a.link.gen)
 }

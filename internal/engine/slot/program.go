@@ -128,13 +128,6 @@ func (rt *Runtime) MayGoOn() bool { return rt.a.mayGoOn() }
 // InUserCode reports whether user code is running, to distinguish panics in user code from panics in this package.
 func (rt *Runtime) InUserCode() bool { return rt.a.userCode }
 
-// LooksAtSizes reports whether lists and maps must be loaded before they grow, because a list or map became too large in an earlier
-// attempt.
-func (rt *Runtime) LooksAtSizes() bool { return rt.a.slot.cfg.LooksAtSizes.Load() }
-
-// Divides reports whether a list or map may exceed the size limit of a value. A single element or entry never may.
-func (rt *Runtime) Divides() bool { return rt.a.slot.limits.divides }
-
 // CountFailed counts a record that failed without ending the attempt.
 func (rt *Runtime) CountFailed() { rt.a.slot.session.progress.failed.Add(1) }
 

@@ -213,7 +213,6 @@ func (r *reader) learnAddresses(addresses []string) {
 func (r *reader) welcome(ctx context.Context, w *holdfastv1.Welcome) {
 	s := r.session
 	r.welcomed = true
-	s.takesReports.Store(w.GetTakesReports())
 	r.sessionTimeout = millis(w.GetSessionTimeoutMs(), defaultSessionTimeout)
 	r.watchdog.Reset(r.sessionTimeout)
 	r.gen = s.attach(r.stream)

@@ -40,10 +40,9 @@ type session struct {
 	log        *slog.Logger
 	finders    finders
 	progress   progress
-	// The samples, and the probe of the current attempt, go into heartbeats if the host accepts reports.
-	samples      *probe.Samples
-	probe        atomic.Pointer[probe.Attempt]
-	takesReports atomic.Bool
+	// The samples, and the probe of the current attempt, go into heartbeats.
+	samples *probe.Samples
+	probe   atomic.Pointer[probe.Attempt]
 
 	// beatMu guards the number of heartbeats.
 	beatMu sync.Mutex

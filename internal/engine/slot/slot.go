@@ -48,9 +48,6 @@ type Config struct {
 	Logger  *slog.Logger
 	// Busy counts the slots of the process that have an attempt.
 	Busy *atomic.Int32
-	// LooksAtSizes is set once the host has rejected a flush because a value was too large, and the record that produced the value
-	// is unknown.
-	LooksAtSizes *atomic.Bool
 	// Began is called when an attempt begins, and Failed when an attempt fails.
 	Began, Failed func()
 	// WorkingCopyBytes is the size of the working copy above which clean entries are evicted.
@@ -85,9 +82,6 @@ func (c Config) WithDefaults() Config {
 	}
 	if c.Busy == nil {
 		c.Busy = new(atomic.Int32)
-	}
-	if c.LooksAtSizes == nil {
-		c.LooksAtSizes = new(atomic.Bool)
 	}
 	if c.Began == nil {
 		c.Began = func() {}

@@ -233,9 +233,6 @@ func (o *Timed) EachDataTimer(from int64, visit func(workingcopy.Timer)) error {
 	return nil
 }
 
-// Withdraws reports whether the job withdraws provisional results.
-func (rt *Runtime) Withdraws() bool { return rt.a.assign.GetWithdrawals() }
-
 // UnstampedThrough returns the time up to which an earlier version of an operator has emitted results that cannot be withdrawn.
 func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 	for _, c := range rt.a.assign.GetClosedWindows() {
@@ -285,6 +282,3 @@ func (rt *Runtime) ProcessingTime() int64 { return rt.a.store.Now() }
 func (rt *Runtime) NewTimer(group uint32, time int64, key []byte, name string) workingcopy.Timer {
 	return rt.a.store.NewTimer(group, time, key, name)
 }
-
-// HasLanes reports whether the holds of all subtasks take results by their lanes. Those that an older node runs do not.
-func (rt *Runtime) HasLanes() bool { return rt.a.assign.GetLanes() || rt.a.slot.cfg.Embedder == nil }

@@ -73,7 +73,7 @@ func (s *List[T]) Get() ([]T, error) {
 
 // AddAll puts elements at the end of the list.
 func (s *List[T]) AddAll(values ...T) error {
-	e, err := s.op.Growing(s.index)
+	e, err := s.op.Entry(s.index)
 	if err != nil || len(values) == 0 {
 		return err
 	}
@@ -89,13 +89,6 @@ func (s *List[T]) AddAll(values ...T) error {
 // `append` encodes values at the end of an entry's list.
 func (s *List[T]) append(e workingcopy.Entry, values []T) error {
 	err := s.encode(values)
-	if err == nil && !s.op.Runtime.Divides() {
-		more := len(s.scratch) + s.perItem*len(values)
-		if err = s.op.Runtime.CheckValueBytes(e.StoredBytes() + more); err != nil {
-			e.DropExpired()
-			err = s.op.Runtime.CheckValueBytes(e.StoredBytes() + more)
-		}
-	}
 	if err == nil {
 		err = e.Apply(statevalue.OpAppend, s.scratch)
 	}
@@ -111,10 +104,7 @@ func (s *List[T]) Update(values []T) error {
 	if err != nil {
 		return err
 	}
-	if err = s.encode(values); err == nil && !s.op.Runtime.Divides() {
-		err = s.op.Runtime.CheckValueBytes(len(s.scratch) + s.perItem*len(values))
-	}
-	if err == nil {
+	if err = s.encode(values); err == nil {
 		s.held.drop(e)
 		err = e.Apply(statevalue.OpPut, s.scratch)
 	}

@@ -83,20 +83,14 @@ func (s *Map[K, V]) look(key K) (value []byte, found bool, err error) {
 
 // Put sets the value of a key of the map.
 func (s *Map[K, V]) Put(key K, value V) error {
-	e, err := s.op.Growing(s.index)
+	e, err := s.op.Entry(s.index)
 	if err != nil {
 		return err
 	}
 	s.scratch = s.encodeKey(s.scratch[:0], key)
 	k := string(s.scratch)
-	if s.value, err = s.values.Encode(s.value[:0], value); err == nil && s.op.Runtime.Divides() {
+	if s.value, err = s.values.Encode(s.value[:0], value); err == nil {
 		err = s.op.Runtime.CheckValueBytes(e.CellBytes(k, s.value))
-	} else if err == nil && s.op.Runtime.CheckValueBytes(e.MapBytesWith(k, s.value)) != nil {
-		// The real size may be smaller. The estimate counts expired entries and, if the map is not loaded, replaced entries.
-		if e, err = s.op.Known(s.index); err == nil {
-			e.DropExpired()
-			err = s.op.Runtime.CheckValueBytes(e.MapBytesWith(k, s.value))
-		}
 	}
 	if err != nil {
 		return s.Wrap("put", err)

@@ -122,11 +122,7 @@ func keyAt(c workingcopy.Cursor, kind byte) []byte {
 
 // hasRoom reports whether the map of the current key may grow.
 func (q *queue) hasRoom(e workingcopy.Entry) bool {
-	rt, size := q.op.Runtime, e.StoredBytes()
-	if size > mostKeyBytes || !rt.HasRoom(q.used) {
-		return false
-	}
-	return rt.Divides() || rt.CheckValueBytes(2*size) == nil
+	return e.StoredBytes() <= mostKeyBytes && q.op.Runtime.HasRoom(q.used)
 }
 
 func (q *queue) put(key, value []byte) error {
@@ -265,9 +261,6 @@ func (q *queue) Hold(r chain.WaitingRecord) error {
 
 // Fits implements chain.Waiting.
 func (q *queue) Fits(valueBytes int) bool {
-	if !q.op.Runtime.Divides() {
-		valueBytes *= 4 // the other entries of the key are in the same value
-	}
 	return valueBytes < mostKeyBytes && q.op.Runtime.CheckValueBytes(valueBytes+entryBytes) == nil
 }
 

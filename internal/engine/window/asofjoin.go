@@ -107,7 +107,6 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 		return j.joinAtOnce(timed[L]{at, n, v}, out)
 	}
 	// The row for the value's time may be in the same backlog, so the value waits until the watermark or data time advances.
-	j.results.NoticeBehindWatermark("results are not retracted if the table row for their time arrives later")
 	timer := provisional.Timer{Kind: provisional.JoinTimer, Domain: slot.EventTime, Time: Later(reached, 1)}
 	return errors.Join(j.time.Set(slot.DataTime, at, true), timer.About(at).Set(j.op))
 }
@@ -170,7 +169,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) noticeLateRow(at int64) {
 // rowChanged schedules a revision of the values that are joined with the row version at the given time.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) rowChanged(at int64) error {
 	through := j.time.CurrentWatermark()
-	if at > through || !j.results.RevisesJoins() {
+	if at > through {
 		return nil
 	}
 	next, found, err := j.rows.first(at + 1)
@@ -312,7 +311,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) joinAll(from, to int64, revises bool,
 
 // keepJoined flags a value as joined if the value's row may still change. Otherwise it removes the value.
 func (j *tableJoinAsOf[K, L, ROW, R, OUT]) keepJoined(w timed[L]) error {
-	if w.at <= j.time.DataTime() || !j.results.RevisesJoins() {
+	if w.at <= j.time.DataTime() {
 		return j.waiting.remove(w.at, w.n)
 	}
 	if w.n&flagged != 0 {

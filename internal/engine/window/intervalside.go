@@ -62,8 +62,6 @@ func (s *intervalSide[V, P]) take() error {
 	case a.Late || s.isLate(at):
 		provisional.Late(s.op, "", s.values.name, s.current.v)
 		return nil
-	case (s.outer || s.other.outer) && !s.strict && s.endOf(at) <= s.time.CurrentWatermark():
-		s.results.NoticeBehindWatermark("left values that were emitted without a match are not retracted")
 	}
 	if err := s.removeInputs(a.Replaced); err != nil {
 		return err

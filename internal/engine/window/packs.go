@@ -67,7 +67,7 @@ type packStore struct {
 func openPacks(op *chain.Operator) (s *packStore, err error) {
 	rt := op.Runtime
 	lacks := func(name string) bool { return rt != nil && !rt.HasState(op.UID, name) }
-	if !op.KnowsWithdrawals() || lacks(PacksState) || lacks(slot.TimerStates[slot.DataTime]) {
+	if lacks(PacksState) || lacks(slot.TimerStates[slot.DataTime]) {
 		return nil, nil
 	}
 	s = &packStore{op: op, apart: &chain.Operator{UID: op.UID, Keyed: true, Runtime: rt, Log: op.Log}}

@@ -1,8 +1,6 @@
 package workingcopy
 
-import (
-	"github.com/holdfast-io/holdfast/internal/statevalue"
-)
+import "github.com/holdfast-io/holdfast/internal/statevalue"
 
 // fillMap builds the content of a map from the host's value and the later local changes.
 func (e Entry) fillMap(value []byte, changes []*change) error {
@@ -147,18 +145,6 @@ func (e Entry) MapPut(key string, value []byte) {
 	}
 	c.put(entry)
 	e.settle()
-}
-
-// MapBytesWith returns the size that the map would have after MapPut, including expired entries. For a map that is not known, it counts only
-// this process's changes.
-func (e Entry) MapBytesWith(key string, value []byte) int {
-	n := e.StoredBytes() + e.CellBytes(key, value)
-	if d := e.detail(); d.known {
-		if old := d.cells.get(key); old != nil {
-			n -= e.cellSize(len(old.data))
-		}
-	}
-	return n
 }
 
 // MapRemove removes a key of a map.

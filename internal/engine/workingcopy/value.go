@@ -166,31 +166,6 @@ func (e Entry) StoredBytes() int {
 	return len(e.valueBytes())
 }
 
-// DropExpired removes the expired elements of a known list or map, as the host does with the next operation that makes the list or
-// map larger.
-func (e Entry) DropExpired() {
-	d, ttl := e.detail(), e.table.ttl()
-	isMap := e.table.rules.State.Kind == statevalue.Map
-	if ttl.Ms == 0 || !d.known || !isMap && !statevalue.HeadExpired(d.value, ttl) {
-		return
-	}
-	if j := e.table.store.journal; j != nil {
-		j.noteAll(e)
-	}
-	if isMap {
-		all := d.cells
-		d.noCells()
-		for c := range all.all() {
-			if !ttl.Expired(c.timeMs) {
-				e.setCell(*c)
-			}
-		}
-	} else if live, err := statevalue.LiveList(nil, d.value, ttl); err == nil {
-		d.value, e.found = live, len(live) > 0
-	}
-	e.settle()
-}
-
 // dividedAnswer is the value of ValueSection.found for a divided list or map.
 const dividedAnswer = 2
 

@@ -1478,7 +1478,7 @@ type OperatorStream struct {
 	// An attempt's token, and the time at which the client was given that attempt, by the host's clock.
 	BeganToken uint64 `protobuf:"varint,9,opt,name=began_token,json=beganToken,proto3" json:"began_token,omitempty"`
 	BeganMs    int64  `protobuf:"varint,10,opt,name=began_ms,json=beganMs,proto3" json:"began_ms,omitempty"`
-	// Hello.accepts_edges.
+	// Always set, for a leader of release 0.6.0.
 	AcceptsEdges bool `protobuf:"varint,11,opt,name=accepts_edges,json=acceptsEdges,proto3" json:"accepts_edges,omitempty"`
 	// The stream's throughput. Set only if it was measured since the last report; otherwise the previous value still
 	// applies.
@@ -1489,7 +1489,7 @@ type OperatorStream struct {
 	TaskSlots *uint32 `protobuf:"varint,30,opt,name=task_slots,json=taskSlots,proto3,oneof" json:"task_slots,omitempty"`
 	// Hello.release.
 	Release string `protobuf:"bytes,21,opt,name=release,proto3" json:"release,omitempty"`
-	// Hello.accepts_time.
+	// Always set, for a leader of release 0.6.0.
 	AcceptsTime bool `protobuf:"varint,22,opt,name=accepts_time,json=acceptsTime,proto3" json:"accepts_time,omitempty"`
 	// The source's event time. Set only for a source in an alignment group.
 	Alignment *StreamAlignment `protobuf:"bytes,40,opt,name=alignment,proto3" json:"alignment,omitempty"`

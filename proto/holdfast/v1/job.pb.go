@@ -4368,8 +4368,8 @@ type SubmitRequest struct {
 	SubmissionId string `protobuf:"bytes,2,opt,name=submission_id,json=submissionId,proto3" json:"submission_id,omitempty"`
 	// The snapshot that a new job starts from. It is ignored if the submission joins an existing job.
 	Restore *RestoreFrom `protobuf:"bytes,3,opt,name=restore,proto3" json:"restore,omitempty"`
-	// Set if the client writes to Kafka with the partitioner that SubmitResponse.spec names for a sink. Other clients use
-	// consistent_random unless their properties name a partitioner.
+	// Set this if the client writes to Kafka. Without it, a node of release 0.6.0 names no partitioner in
+	// SubmitResponse.spec. Later nodes always do.
 	TakesPartitioner bool `protobuf:"varint,4,opt,name=takes_partitioner,json=takesPartitioner,proto3" json:"takes_partitioner,omitempty"`
 	// The release of the program: any text of at most 128 characters that changes with the code. If the job is alive, a
 	// different release or specification is a new version, which takes over. Older clients send none; only the

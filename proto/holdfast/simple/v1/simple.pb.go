@@ -1526,11 +1526,10 @@ type Plan struct {
 	Pid  uint32 `protobuf:"varint,15,opt,name=pid,proto3" json:"pid,omitempty"`
 	// The program answers ReportWanted and Call.peeks.
 	Reports bool `protobuf:"varint,16,opt,name=reports,proto3" json:"reports,omitempty"`
-	// Provisional results are withdrawn (S31). Without this, the job keeps the rules of release 0.2.0.
+	// Set both of these. Without them, a node of release 0.6.0 neither withdraws nor holds provisional results (S31).
+	// Later nodes always do.
 	Withdrawals bool `protobuf:"varint,20,opt,name=withdrawals,proto3" json:"withdrawals,omitempty"`
-	// Keyed functions, asynchronous calls and count windows get each result once, and the time of functions waits after a hold
-	// (S31). It needs `withdrawals`. Without this, the job keeps the rules of release 0.3.0.
-	Holds bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
+	Holds       bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
 	// Only nodes of release 0.6.0 read this field. Leave it unset.
 	TakesDefaults bool `protobuf:"varint,22,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
 	unknownFields protoimpl.UnknownFields

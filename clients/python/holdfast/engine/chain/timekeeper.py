@@ -54,9 +54,8 @@ class Timekeeper:
 
     def wait_for_data(self, operator: Operator) -> None:
         """Makes the watermark of a function after a hold follow data time."""
-        if self._task.withdraws:  # otherwise no value is held
-            operator.time.data_wait = DataWait(operator.flow.lag, operator.flow.time_wait)
-            self._after_holds.append(operator)
+        operator.time.data_wait = DataWait(operator.flow.lag, operator.flow.time_wait)
+        self._after_holds.append(operator)
 
     def mark_overdue(self) -> None:
         """Notes that a timer was set for a past time."""

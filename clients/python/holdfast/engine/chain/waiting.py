@@ -165,11 +165,10 @@ class Waiting:
 
     def _has_room(self, entries: int) -> bool:
         """Reports whether the map of the current key, given its number of entries, may grow."""
-        task, table = self._task, self._entries._table
+        task = self._task
         if not task.time.has_room or task.max_state_bytes and self._used >= task.max_state_bytes // 2:
             return False
-        most = MOST_KEY_BYTES if table.copy.divides else min(MOST_KEY_BYTES, table.most() // 2)
-        return bool(min(entries * self._largest, self._used + entries * ENTRY_BYTES) <= most)
+        return bool(min(entries * self._largest, self._used + entries * ENTRY_BYTES) <= MOST_KEY_BYTES)
 
     def _next(self) -> tuple[bytes | None, bool]:
         """Returns the key of the first record, if that record may be released. Also returns whether the record is released only

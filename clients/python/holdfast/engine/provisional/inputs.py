@@ -13,7 +13,6 @@ from holdfast.errors import StateError
 from holdfast.state import MapState
 from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME, PENDING
 
-from .edition import edition_of
 from .index import ENTRY_BYTES, Index
 from .timer import DROP_TIMER, Timer
 
@@ -73,7 +72,7 @@ class Inputs:
         self._map = cast("MapState[bytes, bytes]", state)
         self.exist = state is not None and operator.running
         """Whether the job has the state. If not, every value is final or late."""
-        self.expected = self.exist and bool(edition_of(operator).flow_of(operator).provisional)
+        self.expected = self.exist and bool(operator.flow.provisional)
         """Whether new provisional values can arrive."""
         self._index = Index(operator)
         if self.exist:
@@ -125,8 +124,6 @@ class Inputs:
 
     def _has_room(self, size: int) -> bool:
         table = self._map._table
-        if not table.copy.divides:
-            size = 2 * (size + table.kind.size(table.current.value or {}))
         return bool(size <= table.most())
 
     def _overflow(self, time: int) -> None:

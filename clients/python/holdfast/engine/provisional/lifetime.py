@@ -10,7 +10,6 @@ from holdfast.engine.chain.resultflow import has_event_windows
 from holdfast.errors import StateError
 from holdfast.timers import BEGIN_OF_TIME, DATA_TIME, END_OF_TIME, EVENT_TIME, PROCESSING_TIME
 
-from .edition import edition_of
 from .inputs import Inputs
 from .timer import EARLY_TIMER, PHASE_NAME, Timer, wake
 
@@ -37,17 +36,15 @@ class Lifetime:
     `now` for a record, and `moment_of` for a PHASE timer. A window is OPEN exactly if `last > reached`."""
 
     def __init__(self, operator: Operator, definition: job.OperatorDefinition, inputs: Inputs) -> None:
-        edition = edition_of(operator)
         self._operator = operator
         self._time = operator.time
         self._inputs = inputs
         self._in_event_time = has_event_windows(definition)
-        self._keeps_closed = self._in_event_time and edition.keeps_closed_windows(definition.late_output)
         self._lateness = definition.allowed_lateness_ms
         self._early_every = definition.early_results_ms
         # Data time must pass a session by 1 ms more, because a value right after its last ms still joins it.
-        self._grace = max(edition.flow_of(operator).own_lag - self._lateness, 0)
-        self.remembers_sessions = operator.running and self._in_event_time and edition.remembers_sessions(operator.task.strict)
+        self._grace = max(operator.flow.own_lag - self._lateness, 0)
+        self.remembers_sessions = operator.running and self._in_event_time and not operator.task.strict
         self.discarded_through = BEGIN_OF_TIME - 1
         """The last ms of the newest window that an earlier version of the program has discarded."""
         if operator.running:
@@ -87,7 +84,7 @@ class Lifetime:
     def is_late(self, last: int, reached: int) -> bool:
         """Reports whether a window takes no more records."""
         horizon = reached
-        if self._keeps_closed and (data_time := self._time.data_time) <= reached and data_time < END_OF_TIME:
+        if self._in_event_time and (data_time := self._time.data_time) <= reached and data_time < END_OF_TIME:
             horizon = data_time - self._grace
         return last + self._lateness <= horizon or last <= self.discarded_through
 

@@ -7,7 +7,6 @@ from holdfast.engine.records.stamps import Label
 from holdfast.functions import OutputTag, RuntimeContext
 from holdfast.timers import Domain
 
-from .edition import edition_of
 from .late import Late
 from .results import Results
 from .timer import PHASE_TIMER, Timer, parse_timer
@@ -20,9 +19,8 @@ class TimedOperator(Builtin):
 
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
-        self._edition = edition_of(self._operator)
         self._results = Results(self._operator)
-        self.data_time_lag = self._edition.flow_of(self._operator).lag
+        self.data_time_lag = self._operator.flow.lag
 
     def connect(self, out: Each, sides: dict[str, Each], own: Each) -> None:
         super().connect(out, sides, own)

@@ -15,7 +15,6 @@ from holdfast.engine.records.failures import Unit
 from holdfast.engine.records.stamps import PLAIN, REVISION, Label, Place, Stamp, Withdrawal, origin_of
 from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME
 
-from .edition import edition_of
 from .invariants import Invariants, invariants_of
 
 
@@ -56,11 +55,10 @@ class Results:
     def __init__(self, operator: Operator) -> None:
         self._operator = operator
         self._task = operator.task
-        self._edition = edition_of(operator)
         definition = operator.flow.definition or job.OperatorDefinition()
         self._of_event_windows = has_event_windows(definition)
         self._allows_several = bool(definition.allowed_lateness_ms or definition.early_results_ms)
-        self.can_withdraw = operator.running and self._edition.flow_of(operator).stamps
+        self.can_withdraw = operator.running and operator.flow.stamps
         """Whether any consumer takes withdrawals. If not, an operator need not work out what to withdraw."""
         self.withdrawals: list[Withdrawal] = []
         """The withdrawals that `end` will send."""
@@ -106,7 +104,7 @@ class Results:
             return REVISION
         if self.can_withdraw or not self._of_event_windows:
             return PLAIN  # the earlier result cannot be withdrawn, and this one would be lost if it counted as late
-        return self._edition.allowed_revision
+        return REVISION
 
     def _origin_of(self, place: Place) -> bytes:
         return origin_of(self._operator.uid, self._operator.encoded_key(), place)
@@ -140,5 +138,6 @@ class Results:
         if "revised" not in tally.notices:
             tally.notice("revised", (
                 f"the input of the window that ends at {moment(window_end)} changed after the window had closed, so its whole "
-                f"result was emitted again. {self._edition.revision_effect}"
+                "result was emitted again. Later windows, joins and upsert tables replace the earlier result. Kafka and printed "
+                "output get both, unless final() comes before them"
             ))

@@ -85,7 +85,6 @@ class Home(Protocol):
     inbox: Inbox
     limits: cluster.Limits
     head_start: HeadStart
-    divides: bool
     looks_at_sizes: bool
     stopping: bool
 
@@ -114,7 +113,7 @@ class Attempt:
         self.name = f"{assign.operator_uid}/{assign.subtask_index}"  # as `holdfast describe` has it
         self.inbox, self.events = slot.inbox, slot.inbox.events
         self.window = Window(slot.limits, self.link)
-        self.copy = WorkingCopy(slot.program.copy_bytes, assign.co_partitioned, slot.divides)
+        self.copy = WorkingCopy(slot.program.copy_bytes, assign.co_partitioned)
         self.copy.read_part, self.copy.pieced_bytes = self._read_part, assign.pieced_value_bytes
         self.copy.from_empty = assign.checkpoints_enabled and not assign.restored_checkpoint_id
         self.copy.value_bytes = slot.limits.value_bytes

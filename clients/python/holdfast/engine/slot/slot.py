@@ -60,7 +60,7 @@ class Slot:
         self.next: tuple[Stream, Any] | None = None
         self._finished, self._failed = 0, (0, pb.Failed())
         self._readers: list[threading.Thread] = []
-        self.busy = self.divides = False  # the slot has an attempt; lists and maps may be large
+        self.busy = False  # the slot has an attempt
         self.looks_at_sizes = False  # an attempt found an oversized value, but not the record that caused it
         self._attempt: Attempt | None = None
         self._samples: deque[probe.RecordSample] = deque(maxlen=MAX_PENDING)  # an attempt may end before the next heartbeat
@@ -142,8 +142,7 @@ class Slot:
 
     def send_reports(self, stream: Stream) -> None:
         """Sends the samples and log lines at once."""
-        if stream.takes_reports:
-            self.session.beat(stream)
+        self.session.beat(stream)
 
     def handle(self, stream: Stream | None, kind: str, body: Any) -> None:
         """Handles a message that does not concern an attempt."""
@@ -152,7 +151,7 @@ class Slot:
         elif kind == "job_ended":
             self.ended = body
         elif kind == "welcome":
-            self.limits, self.divides = with_defaults(body.limits), body.divides
+            self.limits = with_defaults(body.limits)
         elif kind == "assign" and stream is not None:
             self.next = stream, body
         elif kind == "resume" and stream is not None and body.attempt != self._finished:

@@ -197,12 +197,12 @@ class Table:
 
     __slots__ = (
         "name", "state_id", "kind", "keys", "entries", "current", "batch", "found", "dirty", "generation", "acknowledged", "seen",
-        "seen_bytes", "undo", "copy", "sizes", "complete",
+        "seen_bytes", "undo", "copy", "complete",
     )
 
     def __init__(self, name: str, state_id: int, kind: Any, keys: Keys, copy: WorkingCopy) -> None:
         self.name, self.state_id, self.kind, self.keys, self.copy = name, state_id, kind, keys, copy
-        if copy.divides and isinstance(kind, Parts):
+        if isinstance(kind, Parts):
             kind.most = OPERAND_BYTES
         self.entries: dict[Any, Any] = {}  # a subclass would take 50 % longer to find a key
         self.current: Any = NO_ENTRY  # the entry of the current record
@@ -211,7 +211,6 @@ class Table:
         self.generation, self.acknowledged = 1, 0
         self.seen, self.seen_bytes = 1, 0
         self.complete = False  # it has every key that the node stores
-        self.sizes: dict[Any, int] = {}  # upper bounds on the sizes of size-limited lists and maps, by key
         self.undo: Undo | None = None  # records changes inside values, if a record may be undone
 
     def put(self, entry: Entry, value: Any) -> None:
@@ -284,7 +283,7 @@ class Table:
 
     def check(self, entry: Entry, most: int) -> None:
         """Rejects a value that exceeds the cluster's size limit."""
-        if self.copy.divides and isinstance(self.kind, Parts):
+        if isinstance(self.kind, Parts):
             return  # only its parts are limited, and they are checked when they are flushed
         self.check_size(entry, self.kind.size(entry.value), max(most, self.pieced_bytes()))
 
@@ -293,14 +292,6 @@ class Table:
             key = entry.key[1] if isinstance(entry.key, tuple) else entry.key
             of = f"state {self.name!r}: {what} of the key {self.keys.give(key)!r:.100}"
             raise TooLargeError(f"{of} would have {size} bytes, but at most {most} are allowed: keep less in one value")
-
-    def grow(self, entry: Entry, added: int) -> None:
-        """Rejects a list or map that has grown too large, if the cluster limits its total size. The size is computed only when
-        the additions since the last check could exceed the limit."""
-        size = self.sizes.get(entry.key, self.copy.value_bytes) + added
-        if size > self.copy.value_bytes:
-            self.check_size(entry, size := self.kind.size(entry.value), self.copy.value_bytes)
-        self.sizes[entry.key] = size
 
     def most(self) -> int:
         """Returns the size limit of a value, or of a part of a list or map."""
@@ -453,12 +444,10 @@ class PartRequest(Request):
 
 
 class WorkingCopy:
-    """The keyed state of one attempt. With `divides`, lists and maps may be large, and `read_part` reads a part of such a list or
-    map.
-    """
+    """The keyed state of one attempt. Lists and maps may be large, and `read_part` reads a part of such a list or map."""
 
-    def __init__(self, max_bytes: int, co_partitioned: bool, divides: bool = False) -> None:
-        self.max_bytes, self.co_partitioned, self.divides = max_bytes, co_partitioned, divides
+    def __init__(self, max_bytes: int, co_partitioned: bool) -> None:
+        self.max_bytes, self.co_partitioned = max_bytes, co_partitioned
         self.value_bytes = 1 << 62  # the cluster's size limit for a value, or a part of a list or map
         self.arrivals = 0  # the number of the newest value that a window keeps in the order of arrival
         self.pieced_bytes = 0  # the largest value that may come in pieces
@@ -563,7 +552,6 @@ class WorkingCopy:
         self.from_empty, self.has_evicted = False, True
         for table in self.tables:
             table.complete = False
-            table.sizes.clear()
         for share in (2, 1):  # first the older half of each table, then the rest if necessary
             for table in self.tables:
                 older = islice(table.entries.values(), -(-len(table.entries) // share))

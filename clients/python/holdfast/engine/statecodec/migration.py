@@ -78,21 +78,3 @@ class Migrations:
         except Exception as error:
             raise StateError(f"{self._state}: its migration from version {version} failed: {error!r}") from error
         return self._today.give(self._today.hold(value))
-
-
-def check_accepted(spec: job.JobSpec, accepted: job.JobSpec) -> None:
-    """Raises an error if a node running an earlier release has accepted the job but ignored the job's migrations. Such a job
-    would store its values without versions.
-    """
-
-    def versioned(job_spec: job.JobSpec) -> set[tuple[str, str]]:
-        return {
-            (operator.uid, state.name) for operator in job_spec.operators
-            for state in (*operator.states, *operator.operator_states) if state.migrates
-        }
-
-    if lost := versioned(spec) - versioned(accepted):
-        uid, name = min(lost)
-        raise JobProgramError(
-            f"state {name!r} of operator {uid!r} has migrate=, which nodes of an earlier release do not support"
-        )

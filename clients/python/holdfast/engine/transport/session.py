@@ -56,7 +56,7 @@ class Stream:
         self.address, self.ended, self._send_beat = address, threading.Event(), beat
         self._channels, self.channel = channels, channels.acquire(address)
         self.heard, self.timeout, self.interval = time.monotonic(), SESSION_TIMEOUT, 0.0
-        self.welcomed = self.takes_reports = False
+        self.welcomed = False
         self.leaves_for = ""  # the node to move to, once it is connected
         self._outgoing: SimpleQueue[bytes | None] = SimpleQueue()
         self.send(pb.OperatorMessage(hello=hello))
@@ -179,8 +179,7 @@ class Session:
         with self._beating:
             self._beats += 1
             beat = pb.Heartbeat(sequence=self._beats, source=self.progress(), in_hand=self.in_hand)
-            if stream.takes_reports:
-                self.report(beat)
+            self.report(beat)
             stream.send(pb.OperatorMessage(heartbeat=beat))
             return self._beats
 
@@ -349,7 +348,7 @@ class Session:
     def _welcome(self, stream: Stream, welcome: pb.Welcome) -> None:
         self.nodes.add(list(welcome.addresses))
         stream.welcomed = True
-        stream.heard, stream.takes_reports = time.monotonic(), welcome.takes_reports
+        stream.heard = time.monotonic()
         stream.timeout = welcome.session_timeout_ms / 1000 or SESSION_TIMEOUT
         stream.interval = welcome.heartbeat_interval_ms / 1000 or 3.0
         self._say(f"connected to {stream.address}, node {welcome.node_id}")

@@ -65,7 +65,6 @@ class TableJoinAsOf(JoinOperator):
             self._join_one(time, number, value, label is not None and label.revision)
         elif time <= reached:  # its row may be in the same backlog, so wait for either time to advance
             Timer(JOIN_TIMER, EVENT_TIME, min(reached + 1, END_OF_TIME), time).set(self._operator)
-            self._edition.notice_behind_watermark(self._operator, time, "results that were made with older rows")
         if self._results.withdrawals:
             self._results.end()
 
@@ -110,7 +109,7 @@ class TableJoinAsOf(JoinOperator):
     def _row_changed(self, time: int) -> None:
         """Schedules a revision of the values that are joined with the row version at a time."""
         end = self._time.reached + 1
-        if time >= end or not self._edition.revises_joins():
+        if time >= end:
             return
         next_ = self._rows.first_time(time + 1)
         for at, number in self._waiting.places(time, end if next_ is None else min(end, next_)):
@@ -177,7 +176,7 @@ class TableJoinAsOf(JoinOperator):
     def _join_one(self, time: int, number: int, value: Any, revises: bool) -> None:
         """Joins a value for the first time. The value stays in state for as long as the matching row may change."""
         self._waiting.remove_one(time, number)
-        if time > self._time.data_time and self._edition.revises_joins():
+        if time > self._time.data_time:
             self._waiting.add(time, number + JOINED, value)
             self._time.set_timer(DATA_TIME, time, PHASE_NAME)
         self._report_value(Result((time, number, 0, 0), time, DERIVED if revises else DUE, revises), value)

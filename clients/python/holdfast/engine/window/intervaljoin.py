@@ -70,8 +70,6 @@ class IntervalJoin(JoinOperator):
         end = side.end_of(time)
         if admitted.late or (time < clock.data_time if self._strict else end <= clock.data_time):
             return self._late.add(value, time, "its interval has ended")
-        if end <= clock.reached and self._join.left and not self._strict:
-            self._edition.notice_behind_watermark(self._operator, time, "left values that were emitted without a match")
         if admitted.replaced:
             self._remove_withdrawn(admitted.replaced)
         partners = () if null_key else side.other.values.items(time + side.lower, time + side.upper + 1)

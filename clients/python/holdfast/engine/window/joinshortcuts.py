@@ -29,7 +29,6 @@ from holdfast.timers import BEGIN_OF_TIME, EVENT_TIME, PENDING
 from .asofjoin import TableJoinAsOf
 from .join import JoinOperator
 from .tablejoin import TableJoin
-from .values import Values
 
 NOT_ONE_VALUE = frozenset((NoneType, GeneratorType, tuple))  # a tuple may be meant for a side output
 REMEMBERED_ROWS = 1024
@@ -37,10 +36,6 @@ REMEMBERED_ROWS = 1024
 
 class JoinShortcuts(JoinOperator, Shortcuts):
     """What the shortcuts of both table joins share."""
-
-    def _hold_all(self, side: Values, values: list[Any]) -> list[Any] | None:
-        """Returns values in the form in which a side holds them, or None if storing one of the values could fail."""
-        return side.hold_all(values) if self._task.copy.divides else None
 
     def _use_entry(self, entry: Entry) -> None:
         """Makes a key current while a batch is combined. The entry belongs to the operator's first state."""
@@ -128,7 +123,7 @@ class FastTableJoin(TableJoin, JoinShortcuts):
 
     def _wait_all(self, entries: Sequence[Entry], values: list[Any], times: Sequence[int]) -> bool:
         """Stores values without labels while the table is read. The values of one key share a timer."""
-        if not self._time.loading or min(times) == UNTIMED or (held := self._hold_all(self._waiting, values)) is None:
+        if not self._time.loading or min(times) == UNTIMED or (held := self._waiting.hold_all(values)) is None:
             return False
         for entry, runs in _group_by_key_and_time(entries, times, held).items():
             self._use_entry(entry)
@@ -217,7 +212,7 @@ class FastTableJoinAsOf(TableJoinAsOf, JoinShortcuts):
         """Stores values that are all ahead of the watermark. The values of one key and time share a search and a timer."""
         if self._task.time.tables_ended and self._may_join_at_once():
             return False
-        if min(times) <= self._time.reached or (held := self._hold_all(self._waiting, values)) is None:
+        if min(times) <= self._time.reached or (held := self._waiting.hold_all(values)) is None:
             return False
         for entry, runs in _group_by_key_and_time(entries, times, held).items():
             self._use_entry(entry)
@@ -233,7 +228,7 @@ class FastTableJoinAsOf(TableJoinAsOf, JoinShortcuts):
             rows = list(map(self._join.row, values))
         except USER_CODE:
             return False  # the error recurs later, with the record that causes it
-        if (held := self._hold_all(self._rows, [[] if row is None else [row] for row in rows])) is None:
+        if (held := self._rows.hold_all([[] if row is None else [row] for row in rows])) is None:
             return False
         for entry, runs in _group_by_key_and_time(entries, times, held).items():
             self._use_entry(entry)
