@@ -15,7 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 )
 
-var settingInCode = regexp.MustCompile(`"(sql\.[a-z][a-z.-]*[a-z]|holdfast\.subscribers)"`)
+var settingInCode = regexp.MustCompile(`"(sql\.[a-z][a-z.-]*[a-z]|holdfast\.(?:subscribers|dumps))"`)
 
 // TestReference_HasEverySetting compares the settings that the code of SQL names with those on the generated page.
 func TestReference_HasEverySetting(t *testing.T) {
