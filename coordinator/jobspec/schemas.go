@@ -13,21 +13,6 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// schemasOf returns the schemas of an operator's keyed states and operator states, so that the caller can change them.
-func schemasOf(o *holdfastv1.Operator) (schemas []*string) {
-	for _, d := range o.GetStates() {
-		if d != nil {
-			schemas = append(schemas, &d.Schema)
-		}
-	}
-	for _, d := range o.GetOperatorStates() {
-		if d != nil {
-			schemas = append(schemas, &d.Schema)
-		}
-	}
-	return schemas
-}
-
 // checkSchema describes what is wrong with the schema of a state, or returns "".
 func checkSchema(d Typed) string {
 	if d.GetSchema() == "" {
