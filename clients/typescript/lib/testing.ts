@@ -272,7 +272,7 @@ export class TestRun {
   async #open(saved?: Buffer[][]): Promise<void> {
     for (const [step, work] of this.job.works.entries()) {
       if (!work) continue
-      const { jobName, settings } = this.job.plan
+      const { jobName } = this.job.plan
       const open = { jobName, parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
       this.#instances.set(step, new Instance(work, isOn("object-reuse", this.job.plan.settings)))
       await this.#instances.get(step)?.execute(Call.fromPartial({ kind: CallKind.OPEN, open }))
