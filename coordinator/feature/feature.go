@@ -45,7 +45,6 @@ const (
 	Exchange          Feature = 5 // records move between subtasks
 	LiveRescale       Feature = 6 // jobs are rescaled while they run; checkpoints count their records in flight
 	Agents            Feature = 6 // non-voting nodes can join and leave
-	StateByEntry      Feature = 6 // large lists and maps are stored entry by entry
 	ManagedTopics     Feature = 6 // the cluster deletes the topics that it created for a job
 	StandIns          Feature = 6 // checkpoints complete while a region is absent
 	RecordedKeyTypes  Feature = 6 // checkpoints record the type of each operator's keys
@@ -64,12 +63,10 @@ const (
 	MemorySuspension  Feature = 8 // a node without enough memory suspends a job on any backend
 	CancelByName      Feature = 8 // cancelling a job by name also reaches the job's successor after a take-over
 	ReorderedInputs   Feature = 8 // records in flight follow an input whose position in the operator has changed
-	IncrementalFiles  Feature = 8 // checkpoints are incremental by default
 	Connectors        Feature = 9 // sources and sinks other than Kafka, and permissions for their locations
 	Packs             Feature = 9 // waiting output is packed, and limited by its size
 
 	SharedFiles          Feature = 10 // generations share checkpoint files; early uploads, short acks and keepers are supported
-	AutoBackend          Feature = 10 // the cluster chooses the backend, checkpoint directory and key groups that a program leaves unspecified
 	UserSnapshotFailures Feature = 10 // a checkpoint failure in user code is recorded as an exception of the class USER, with a stack trace
 
 	Withdrawals     Feature = 11 // provisional results can be withdrawn
