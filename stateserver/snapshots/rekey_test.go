@@ -172,7 +172,6 @@ func TestCheckFits_KeyGroups(t *testing.T) {
 	r, err := Open(context.Background(), w.reg, nil, "file://"+w.root+"/sp")
 	require.NoError(t, err)
 	defer r.Close()
-	const incompatible = holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE
 	if e := r.CheckFits(w.snap.Spec, false); e != nil {
 		t.Errorf("the same job: %v", e)
 	}
