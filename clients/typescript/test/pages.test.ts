@@ -30,7 +30,7 @@ function examplesOf(page: string): string {
 test("the examples of the manual compile", () => {
   const connectors = ["files", "formats", "postgres", "postgres-source", "own-connectors"]
   const guides = ["time", "failed-records", ...connectors, "observing", "testing-jobs", "sql-in-programs"]
-  const pages = ["state", ...guides.map((name) => `guides/${name}`), "reference/connectors"]
+  const pages = ["guides/state", ...guides.map((name) => `guides/${name}`), "reference/connectors"]
   writeFileSync(path("examples.ts"), prelude + pages.map(examplesOf).join(""))
   const flags = ["--ignoreConfig", "--noEmit", "--strict", "--skipLibCheck", "--module", "nodenext", "--types", "node"]
   execFileSync(path("../node_modules/.bin/tsc"), [...flags, path("examples.ts")], { stdio: ["ignore", 2, 2] })
