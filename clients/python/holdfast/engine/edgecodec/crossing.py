@@ -266,7 +266,7 @@ class Reread(Pickled):
     """Encodes the rows of a source on the nodes that go straight to other subtasks. With `as_read`, a row travels as the JSON
     from which it was read, and the receiver reads it again. That is cheaper than pickling and unpickling it."""
 
-    # An older client takes this for a pickle of a class that it lacks. It therefore fails, and never takes the row for text.
+    # It begins like a pickle, so a reader never takes the row for text.
     MARK = b"\x80\x05choldfast\nJsonRow\n"
 
     def __init__(self, origin: str, read_all: Callable[[list[Any]], list[Any]], as_read: bool) -> None:
