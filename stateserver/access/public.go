@@ -10,8 +10,8 @@ import (
 // only if it can never contain a key or a value of a record or of state, not even quoted in a sentence. Numbers are always shown.
 var publicFields = map[protoreflect.Name]string{
 	// The specification of a job.
-	"JobSpec":                 "name defaults",
-	"Operator":                "uid name schemas",
+	"JobSpec":                 "name defaults migrated_from",
+	"Operator":                "uid name schemas migrated_properties",
 	"OperatorDefinition":      "wrapped_states",
 	"WindowDefinition":        "time_zone",
 	"AggregateDefinition":     "name kind",
