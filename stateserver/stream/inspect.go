@@ -40,7 +40,7 @@ func (x *session) chain() (uids []string) {
 
 // onProbed stores the times and the metrics of a heartbeat. The caller holds mu.
 func (x *session) onProbed(p *holdfastv1.SourceProgress) {
-	if len(p.Functions)+len(p.Metrics) == 0 { // an older client
+	if len(p.Functions)+len(p.Metrics) == 0 {
 		return
 	}
 	chain := x.chain()

@@ -164,7 +164,7 @@ func (a *Commands) checkRollback(ctx context.Context, c *connect.Cluster, r *hol
 	if was == nil {
 		return err
 	}
-	if err := was.CheckDroppedStates(now); err != nil { // nodes of 0.3.0 do not check this
+	if err := was.CheckDroppedStates(now); err != nil { // before a warning that would not apply
 		return exit.Errorf(exit.Refused, "%v", err)
 	}
 	lost := jobspec.CheckKeptStates(now.GetSpec().GetOperators(), was.Spec, jobspec.Accepted{})

@@ -48,7 +48,7 @@ func (v *view) urgency(now time.Time) float64 {
 	return float64(now.Sub(v.next())) / float64(max(v.last.busy, pollWait))
 }
 
-// stored returns what a checkpoint keeps of a view. Release 0.5.0 reads only the position at its start.
+// stored returns what a checkpoint keeps of a view. It starts with the position.
 func (s Status) stored() string {
 	if s.Position == "" || s.last.began.IsZero() {
 		return s.Position
