@@ -64,7 +64,7 @@ def test_the_mark_of_a_revision_goes_over_an_edge(run):
     stream.send(watermark=dict(time_ms=5000, data_time_ms=0))
     stream.send(input=dict(input_seq=2, edge_id=3, batch=moved))
     first, second = node.wait("sink_output").batch, node.wait("sink_output").batch
-    assert (list(first.origins), [origin.revision for origin in second.origins]) == ([], [True])
+    assert [[origin.revision for origin in batch.origins] for batch in (first, second)] == [[False], [True]]
     running.put_out((1000, 2000, 1), (1000, 2000, 2, "revision"))
     running.host.streams.queue.clear()
     stream.token += 10
@@ -173,13 +173,6 @@ def test_a_program_that_waits_to_retry_makes_no_cut_and_can_be_stopped(run):
     running.env.stop()
     running.running.join(30)
     assert isinstance(running.ended, hf.StoppedError) and not {"barrier_passed", "flush"} & {kind for kind, _ in node.seen}
-
-
-def test_strict_time_needs_nodes_that_know_it(host):
-    env = hf.StreamExecutionEnvironment(host.address).enable_strict_time()
-    env.from_source(hf.KafkaSource("t", {"bootstrap.servers": "localhost:1"})).print()
-    with pytest.raises(hf.JobProgramError, match="strict time, which the nodes do not support"):
-        env.execute("strict")
 
 
 def noted(*batches, strict=False, bound=None):

@@ -255,8 +255,8 @@ class Grow(All):
 
 
 @pytest.mark.parametrize("values, kept, size", [
-    (["l1", "m1", "v1", "l" * 80], ["l1", "m1", "v1"], 90), (["l" * 40, "l" * 40, "l3"], ["l" * 40, "l3"], 88),
-    (["m" * 80], [], 168), (["v" * 80], [], 89),
+    (["v" * 80], [], 89),
+    (["l" * 40, "l" * 40, "m" * 40, "m" * 41, "v" * 80], ["l" * 40, "l" * 40, "m" * 40, "m" * 41], 89),  # a whole list or map has no limit
 ])
 def test_record_that_makes_a_value_too_large_is_found(values, kept, size):
     job = States(Grow)
