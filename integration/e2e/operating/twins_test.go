@@ -114,6 +114,9 @@ func (w *twins) migrate(role, sql string) {
 
 func (w *twins) migrateOne(role, database, sql string) {
 	w.t.Helper()
+	if role == "analyst" && strings.Contains(sql, "holdfast.") { // `app` can read all tables, but must not read the analyst's views
+		sql = "SET LOCAL holdfast.dumps = ready;" + sql
+	}
 	if w.isSubscribed {
 		w.must(w.as(role, database+"_copy"), sql)
 		if strings.Contains(sql, "holdfast.") { // other statements may refuse to run in a transaction
