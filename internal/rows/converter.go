@@ -25,6 +25,7 @@ type Converter struct {
 const (
 	AsUTF8      = "utf8"
 	AsRejection = "reject"
+	AsAuto      = "auto"
 )
 
 // AppendScalar converts a value to a type other than Array, Map and Row, and appends the result as canonical JSON.

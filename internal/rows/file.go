@@ -16,7 +16,7 @@ type Settings struct {
 	Zone          *time.Location `key:"time-zone" doc:"The zone in which times without an offset become instants, and the reverse. Without it, such rows are rejected."`
 	UnknownFields string         `key:"unknown-fields" default:"fail" choices:"fail,ignore" doc:"Whether a field without a column stops a sink, or is dropped and counted."`
 	BytesAsText   string         `key:"bytes-as-text" default:"utf8" choices:"utf8,base64" doc:"How a sink writes a program's bytes to a column of text. With utf8, bytes that are not UTF-8 are rejected."`
-	TextAsBytes   string         `key:"text-as-bytes" default:"base64" choices:"base64,utf8,reject" doc:"How a sink writes a program's text to a column of bytes. Rows without a declared type hold their bytes as text in base64."`
+	TextAsBytes   string         `key:"text-as-bytes" default:"auto" choices:"auto,base64,utf8,reject" doc:"How a sink writes a program's text to a column of bytes. With auto, text is UTF-8, but stops the sink if it could be base64, in which rows without a declared type hold their bytes."`
 }
 
 // Converter returns a new Converter with the settings.
