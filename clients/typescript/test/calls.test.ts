@@ -98,3 +98,18 @@ test("a batch that comes again waits for the call that still has it", async () =
   assert.deepEqual(events, ["a,b x/0,x/2", "aborted: true", "a,b x/0,x/2", "aborted: false"])
   assert.deepEqual(rejections, [{ index: 1, reason: "rude" }])
 })
+
+test("a page that would be read again for ever suspends the job", async () => {
+  const suspends = async (page: hf.Page<number>) => {
+    const source = hf.fromCursor({ read: () => page })
+    const { works } = source.print().job({ name: "test" })
+    const poll = { split: "all", cursor: Buffer.from("same"), limit: 1 }
+    const [answer] = await new Instance(works[0] as Work).answer(Call.fromPartial({ kind: CallKind.POLL, poll }))
+    return answer?.failure?.unreadable ?? false
+  }
+  assert.equal(await suspends({ values: [1] }), true)
+  assert.equal(await suspends({ values: [1], cursor: "same" }), true)
+  assert.equal(await suspends({ values: [1], cursor: "next" }), false)
+  assert.equal(await suspends({ values: [1], end: true }), false)
+  assert.equal(await suspends({ values: [] }), false)
+})
