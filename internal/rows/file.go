@@ -138,6 +138,12 @@ type Warner interface {
 	Warning() (kind, text string)
 }
 
+// LineReader is a Reader that cannot tell a last line that is cut off from a complete one.
+type LineReader interface {
+	// EndsInLine reports whether the file lacks its last line end, as it would if its writer had paused.
+	EndsInLine() (bool, error)
+}
+
 // Writer writes the rows of one file.
 type Writer interface {
 	// Write adds a row. After a *Rejection or *Mismatch the file is unchanged. Other errors are final.

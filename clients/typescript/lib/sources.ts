@@ -162,7 +162,7 @@ export function fromValues<T>(
 }
 
 /**
- * Returns the rows of files. The nodes read each file once. Files have no order, so a source without `watch` holds event time
+ * Returns the rows of files. The nodes read each row once. Files have no order, so a source without `watch` holds event time
  * back until the source ends. To let time advance earlier, give `eventTime` an option other than `column` and `timestamp`.
  */
 export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> }): Stream<T> {

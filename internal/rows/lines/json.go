@@ -88,6 +88,9 @@ func (r *jsonReader) prepare() {
 	}
 }
 
+// EndsInLine implements rows.LineReader. JSON that is cut off after a bracket is invalid, and so never becomes a wrong row.
+func (r *jsonReader) EndsInLine() (bool, error) { return r.LacksEnding("\r\n}]") }
+
 func (r *jsonReader) Next() ([]byte, error) {
 	if r.Shrink() {
 		r.prepare()

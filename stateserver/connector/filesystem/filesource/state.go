@@ -20,18 +20,25 @@ type cursor struct {
 	// of the file's split.
 	Position []byte `json:"position"`
 	Bytes    int64  `json:"bytes"`
+	// Read covers the records before the position.
+	Read digest `json:"read"`
 }
 
 // The type `finished` records a file that has been read completely.
 type finished struct {
-	// `version` is a hash of the file's version. It is used only to detect and report that a finished file has changed.
+	// `version` is a hash of the file's version. It shows whether the file has changed.
 	version uint16
 	// missingSince is the day on which the file disappeared from listings, in days since 1970, or 0.
 	missingSince uint16
+	read         digest
 }
 
 // entryBytes is the stored size of the entry for a finished file, including the file's id.
 const entryBytes = 12
+
+// digestMark takes the place of missingSince in an entry that has the digest of the file before it. Nodes of release 0.6.0 take such an
+// entry for a file that vanished long ago, and drop it.
+const digestMark = 0xffff
 
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
@@ -68,7 +75,27 @@ func (s *finishedFiles) encode() []byte {
 
 func appendEntry(dst []byte, id fileID, f finished) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(id))
-	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, f.version), f.missingSince)
+	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, f.version), f.missingSince)
+	if !f.read.isKnown() {
+		return dst
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, f.read.Sum), uint64(f.read.Records)<<16|digestMark)
+}
+
+// restoreEntries keeps the entries of this reader's files.
+func (r *reader) restoreEntries(entries []byte) {
+	var id fileID
+	for entry := range slices.Chunk(entries, entryBytes) {
+		day := binary.BigEndian.Uint16(entry[10:])
+		if day != digestMark {
+			if id = fileID(binary.BigEndian.Uint64(entry)); r.splitOf(id) >= 0 {
+				r.finished.set(id, finished{version: binary.BigEndian.Uint16(entry[8:]), missingSince: day})
+			}
+		} else if f, own := r.finished.byID[id]; own {
+			f.read = digest{Records: int64(binary.BigEndian.Uint64(entry[4:]) >> 16), Sum: binary.BigEndian.Uint32(entry)}
+			r.finished.set(id, f)
+		}
+	}
 }
 
 // State implements source.StatefulReader.
@@ -88,11 +115,7 @@ func (r *reader) restore(elements [][]byte) error {
 		var c cursor
 		switch {
 		case len(e)%entryBytes == 1 && e[0] == tagFinished:
-			for entry := range slices.Chunk(e[1:], entryBytes) {
-				if id := fileID(binary.BigEndian.Uint64(entry)); r.splitOf(id) >= 0 {
-					r.finished.set(id, finished{binary.BigEndian.Uint16(entry[8:]), binary.BigEndian.Uint16(entry[10:])})
-				}
-			}
+			r.restoreEntries(e[1:])
 		case len(e) == 0 || e[0] != tagCursor || json.Unmarshal(e[1:], &c) != nil:
 			return errors.New("the state belongs to another kind of source; give this source a new uid")
 		case r.splitOf(c.ID) >= 0:
