@@ -31,6 +31,8 @@ type FileSettings struct {
 	// RowType holds the fields of the program's row type. If Columns is not set, RowType decides how field names are spelled in a
 	// source's rows.
 	RowType Columns
+	// Conventions is set only in a reader's own copy of the settings.
+	Conventions *Conventions
 }
 
 // File is a file to read. Text is read in order, 256 KiB at a time.
@@ -42,6 +44,9 @@ type File struct {
 	Partition []PartitionValue
 	// EventTime names the columns from which the source takes timestamps, if any. A row needs a value there.
 	EventTime string
+	// Conventions, which may be nil, has what the source's other files have shown. The reader adds what this file shows, and the source
+	// must stop at a conflict.
+	Conventions *Conventions
 	// Memory, which may be nil, is the buffer to which the reader charges its memory use. Data that does not fit goes to files in
 	// TempDir.
 	Memory  *budget.Buffer

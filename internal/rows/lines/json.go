@@ -50,11 +50,13 @@ func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data), spellings: j.spellingsOf(in.Data)}
+	own := *j
+	own.Conventions = f.Conventions
+	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data), spellings: own.spellingsOf(in.Data)}
 	if r.inArray || indentedStart.Match(in.Data) || ignoresLines(in.Data) {
 		r.record = r.element
 	}
-	r.format, r.constants = j, j.Constants(f)
+	r.format, r.constants = &own, j.Constants(f)
 	r.prepare()
 	if err := in.Resume(position); err != nil {
 		in.Close()

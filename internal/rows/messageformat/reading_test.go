@@ -1,6 +1,8 @@
 package messageformat
 
 import (
+	"errors"
+	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/internal/require"
@@ -30,4 +32,18 @@ func TestEventTime_MatchesItsColumnLikeAnyField(t *testing.T) {
 		}
 	}
 	expect(t, decodeMessage(t, d, Message{Value: []byte(`{"soldAt":5,"SoldAt":6}`)}), "rejected", "spelled")
+}
+
+func TestConventions_MessagesThatContradictEachOtherStopTheSource(t *testing.T) {
+	for _, c := range [][]string{
+		{"format=csv", "columns=v DOUBLE", "1.250", `"12,5"`, "decimal-separator"},
+		{"format=csv", "columns=v DATE", "03.25.2026", "03.04.2026", "date-order"},
+		{"format=json", "columns=v DATE", `{"v":"03.04.2026"}`, `{"v":"03/25/2026"}`, "date-order"},
+	} {
+		d := decoder(t, nil, c[0], c[1])
+		decodeMessage(t, d, Message{Value: []byte(c[2])})
+		if _, err := d.Decode(t.Context(), &Message{Value: []byte(c[3])}); !errors.As(err, new(*rows.Mismatch)) || !strings.Contains(err.Error(), c[4]) {
+			t.Errorf("%q gave %v", c, err)
+		}
+	}
 }

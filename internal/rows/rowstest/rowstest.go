@@ -5,8 +5,8 @@ package rowstest
 import (
 	"bytes"
 	"encoding/json"
-	"maps"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"

@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -33,6 +34,8 @@ type fieldParser struct {
 	cells   []*planv1.Column
 	csv     csv.Format
 	scratch []byte
+	// `conventions` only finds fields that contradict each other, so that a value does not depend on where reading began.
+	conventions rows.Conventions
 }
 
 func newFieldParser(c *Chain, s *planv1.Source) (*fieldParser, error) {
@@ -81,12 +84,13 @@ func (p *fieldParser) parse(column *planv1.Column, field rows.Value) (v value.Va
 	case isTemporal(t):
 		v, err = p.parseTime(column, field)
 	case t.Element != nil && isTemporal(t.Element):
-		return p.parseTimes(t, field)
+		return p.parseTimes(column, field)
 	case p.changes && value.IsDocument(t) && field.IsText(): // Debezium writes a string that holds the document
 		return p.parseContent(t, field)
 	case slices.Contains(p.cells, column):
 		var number string
-		if number, err = p.csv.PlainNumber(string(field.Unquoted())); err == nil {
+		number, err = p.csv.PlainNumber(column.GetName(), string(field.Unquoted()), &p.conventions)
+		if err = cmp.Or(p.conventions.Separator(column.GetName()).Conflict(), err); err == nil {
 			v, err = value.ParseJSON(p.session, t, rows.Quote(number))
 		}
 	default:

@@ -22,6 +22,7 @@ const (
 func (r *reader) list(ctx context.Context) error {
 	found, most := map[fileID]*file{}, (r.options.StateBytes-cursorRoom)/entryBytes
 	began := r.now()
+	var ofAllReaders []*file
 	for _, p := range r.paths {
 		empty, err := p.list(ctx, func(f *file) error {
 			switch {
@@ -30,6 +31,9 @@ func (r *reader) list(ctx context.Context) error {
 				found[f.id] = f
 			default:
 				r.othersHaveFiles = true
+			}
+			if f.Size > 0 && len(ofAllReaders) < listedFiles {
+				ofAllReaders = append(ofAllReaders, f)
 			}
 			if len(found) > most {
 				return fmt.Errorf("%w: a subtask can remember %d files, but this subtask has more; move finished files away, raise "+
@@ -56,6 +60,7 @@ func (r *reader) list(ctx context.Context) error {
 		r.options.Logger.Info("files that the job has already read are not read again; `holdfast run --fresh` starts from scratch", "files", len(found)-len(r.queue))
 	}
 	r.updateEnds(began)
+	r.survey.listed(ofAllReaders)
 	return nil
 }
 

@@ -51,6 +51,7 @@ type reader struct {
 
 	finished finishedFiles
 	cursors  map[fileID]*cursor
+	survey   survey
 	// `changes` counts how many times each unfinished file has changed between being listed and being read to its end.
 	changes map[fileID]int
 	// `inferred` lists the layouts that have been logged.
@@ -110,7 +111,19 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 		return r.Close()
 	}
 	if err == nil {
+		before := r.cursorOf(f)
+		before.Position = slices.Clone(before.Position)
 		err = r.read(f, b, limit)
+		if !r.survey.active && r.survey.conventions.InDoubt() {
+			if err := r.startSurvey(ctx, b, before); err != nil {
+				return err
+			}
+			return r.Poll(ctx, b, limit)
+		}
+	}
+	if conflict := r.conflict(); conflict != nil {
+		b.Reset()
+		return conflict
 	}
 	if err == nil {
 		c := r.cursors[f.id]
@@ -150,6 +163,9 @@ func (r *reader) findFiles(ctx context.Context) error {
 	if err := r.list(ctx); err != nil {
 		return storeFailure(err)
 	}
+	if err := r.lookAround(ctx); err != nil {
+		return err
+	}
 	if r.bounded() && len(r.queue) == 0 {
 		return io.EOF
 	}
@@ -181,6 +197,7 @@ func (r *reader) open(ctx context.Context, f *file) (err error) {
 		c.Version, c.Position = f.Version, nil
 	}
 	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size, EventTime: r.EventTime, Memory: r.decoding, TempDir: f.env.TempDir}
+	in.Conventions = r.survey.conventions
 	if r.Partition {
 		in.Partition = f.partition()
 	}

@@ -6,6 +6,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 // The first byte of a state element says what follows: entries for finished files, or a cursor as JSON.
@@ -36,9 +38,9 @@ type finished struct {
 // entryBytes is the stored size of the entry for a finished file, including the file's id.
 const entryBytes = 12
 
-// digestMark takes the place of missingSince in an entry that has the digest of the file before it. Nodes of release 0.6.0 take such an
-// entry for a file that vanished long ago, and drop it.
-const digestMark = 0xffff
+// These marks take the place of missingSince in an entry that has the digest of the file before it, or a convention. Nodes of release
+// 0.6.0 take such an entry for a file that vanished long ago, and drop it.
+const digestMark, conventionMark = 0xffff, 0xfffe
 
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
@@ -82,25 +84,30 @@ func appendEntry(dst []byte, id fileID, f finished) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, f.read.Sum), uint64(f.read.Records)<<16|digestMark)
 }
 
-// restoreEntries keeps the entries of this reader's files.
+// restoreEntries keeps the entries of this reader's files, and the conventions of all readers.
 func (r *reader) restoreEntries(entries []byte) {
 	var id fileID
 	for entry := range slices.Chunk(entries, entryBytes) {
-		day := binary.BigEndian.Uint16(entry[10:])
-		if day != digestMark {
-			if id = fileID(binary.BigEndian.Uint64(entry)); r.splitOf(id) >= 0 {
-				r.finished.set(id, finished{version: binary.BigEndian.Uint16(entry[8:]), missingSince: day})
+		key, short := binary.BigEndian.Uint64(entry), binary.BigEndian.Uint16(entry[8:])
+		switch day := binary.BigEndian.Uint16(entry[10:]); day {
+		case conventionMark:
+			r.survey.conventions.Restore(key, rows.Facts(short))
+		case digestMark:
+			if f, own := r.finished.byID[id]; own {
+				f.read = digest{Records: int64(binary.BigEndian.Uint64(entry[4:]) >> 16), Sum: binary.BigEndian.Uint32(entry)}
+				r.finished.set(id, f)
 			}
-		} else if f, own := r.finished.byID[id]; own {
-			f.read = digest{Records: int64(binary.BigEndian.Uint64(entry[4:]) >> 16), Sum: binary.BigEndian.Uint32(entry)}
-			r.finished.set(id, f)
+		default:
+			if id = fileID(key); r.splitOf(id) >= 0 {
+				r.finished.set(id, finished{version: short, missingSince: day})
+			}
 		}
 	}
 }
 
 // State implements source.StatefulReader.
 func (r *reader) State() [][]byte {
-	elements := [][]byte{r.finished.encode()}
+	elements := [][]byte{r.finished.encode(), r.survey.encode()}
 	for _, c := range r.cursors {
 		text, _ := json.Marshal(c) // all its fields have JSON
 		elements = append(elements, append([]byte{tagCursor}, text...))
@@ -111,6 +118,7 @@ func (r *reader) State() [][]byte {
 // `restore` picks the files of this reader's splits out of the state of all readers.
 func (r *reader) restore(elements [][]byte) error {
 	r.finished.byID, r.cursors = map[fileID]finished{}, map[fileID]*cursor{}
+	r.survey.conventions = new(rows.Conventions)
 	for _, e := range elements {
 		var c cursor
 		switch {
@@ -122,5 +130,6 @@ func (r *reader) restore(elements [][]byte) error {
 			r.cursors[c.ID] = &c
 		}
 	}
+	r.survey.active = r.survey.conventions.InDoubt()
 	return nil
 }
