@@ -1,17 +1,21 @@
 package rows
 
 import (
+	"bytes"
+	"fmt"
 	"hash/fnv"
 	"iter"
+	"strings"
 )
 
 // Way is one of the two readings of an ambiguous value, or a set of them.
 type Way uint16
 
-// The ways to read a number such as 1.250, and a date such as 03.04.2026.
+// The ways to read a number such as 1.250, a date such as 03.04.2026, and another spelling of a column's name.
 const (
 	DecimalPoint, DecimalComma Way = 1, 2
 	DayFirst, MonthFirst       Way = 1, 2
+	sameField, otherField      Way = 1, 2
 )
 
 // Facts say what is known about one ambiguity. They are stored in checkpoints. The two lowest bits have the ways that unambiguous values
@@ -80,6 +84,23 @@ func (c *Convention) Conflict() error {
 	return &c.conflict
 }
 
+// Fills reports whether a field with another spelling of a column's name fills that column. `exact` is the value under the exact name in
+// the same object, or nil. An object with two different values shows that the names are two fields. Any error is a *Rejection.
+func (c *Convention) Fills(other, exact Value) (bool, error) {
+	switch {
+	case exact == nil && c.Shown() == 0:
+		c.Choose(sameField)
+		return true, nil
+	case exact == nil || bytes.Equal(other, exact):
+		return false, nil
+	}
+	c.Show(otherField)
+	if c.Conflict() != nil {
+		return false, &Rejection{Reason: c.conflict.Reason}
+	}
+	return false, nil
+}
+
 // Conventions holds the conventions of one source for one goroutine. The zero value is empty.
 type Conventions struct {
 	byKey    map[uint64]*Convention
@@ -98,6 +119,13 @@ func (cs *Conventions) Separator(column string) *Convention {
 func (cs *Conventions) DateOrder(column string) *Convention {
 	return cs.of("date", column, "the source has dates with the day first and with the month first, so a date such as 03.04.2026 is ambiguous; "+
 		"set date-order, or read each notation with a source of its own")
+}
+
+// Spelling returns the convention for a name that differs from a column's only in its spelling. `columns` has the names of the column and
+// its siblings.
+func (cs *Conventions) Spelling(columns []string, column, name string) *Convention {
+	return cs.of(name+"\x00"+strings.Join(columns, "\x00"), column, fmt.Sprintf("earlier records have filled it from %.100q, which has turned out "+
+		"to be another field; declare %.100[1]q as well, so that each name fills only its own field", name))
 }
 
 // `of` returns the convention of a column for the ambiguity with the given name, or nil if cs is nil or full.

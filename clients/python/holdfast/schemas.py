@@ -114,6 +114,7 @@ class JsonDeserializationSchema:
                 if self._has_defaults:
                     set_defaults(values)
                 return values
+        self._shape.search_closely(len(cells))
         if not self._has_warned and any(map(self._shape.is_tombstone, cells)):
             self._has_warned = True
             log.warning("JsonDeserializationSchema leaves out tombstones; to get them, write a deserializer of your own")

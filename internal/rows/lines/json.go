@@ -86,7 +86,7 @@ func (r *jsonReader) prepare() {
 		r.normalize = j.SourceConverter().RowNormalizer(j.Columns)
 	}
 	if len(r.constants) > 0 || j.Columns == nil && j.RowType != nil {
-		r.speller = newSpeller(j.Spellings(), r.constants)
+		r.speller = newSpeller(j.Spellings(), r.constants, j.Conventions)
 	}
 }
 

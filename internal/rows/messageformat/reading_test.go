@@ -21,6 +21,20 @@ func TestReading_ATopicPassesOnWhatTheTableReads(t *testing.T) {
 	}
 }
 
+func TestReading_ATopicWithColumnsTellsFieldsApart(t *testing.T) {
+	table := rowstest.ReadingTable(t)
+	for _, s := range table.Series {
+		d := decoder(t, nil, "format=json", "columns="+table.Columns)
+		s.Check(t, func(record []byte) string {
+			m := Message{Value: record}
+			if _, err := d.Decode(t.Context(), &m); err != nil {
+				return rowstest.Fails
+			}
+			return string(m.Value)
+		})
+	}
+}
+
 func TestEventTime_MatchesItsColumnLikeAnyField(t *testing.T) {
 	d := decoder(t, nil, "format=json", "event-time=sold_at")
 	for value, want := range map[string]int64{`{"soldAt":5}`: 5, `{"soldAt":5,"sold_at":6}`: 6, `null`: 1} {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // An ambiguity has a file that only a convention can read, and one that shows the unusual notation.
@@ -17,6 +18,8 @@ var ambiguities = []ambiguity{
 	{"csv", "v DOUBLE", "id\tv\n1\t1.250\n", "id\tv\n2\t12,5\n", `{"v":1250.0}`, "decimal-separator"},
 	{"csv", "v DATE", "v\n03.04.2026\n", "v\n03.25.2026\n", `{"v":"2026-03-04"}`, "date-order"},
 	{"json", "v DATE", `{"v":"03.04.2026"}`, `{"v":"03.25.2026"}`, `{"v":"2026-03-04"}`, "date-order"},
+	{"csv", "id INT, t INT", "id,T\n1,7\n", "id,t,T\n2,3,4\n", `{"id":1}`, `declare "T"`},
+	{"json", "id INT, t INT", `{"id":1,"T":7}`, `{"id":2,"t":3,"T":4}`, `{"id":1}`, `declare "T"`},
 }
 
 // runAll runs two subtasks from the same state, and returns their rows and their errors.
@@ -104,6 +107,18 @@ func TestConventions_NotationsMayMixWithoutAmbiguousValues(t *testing.T) {
 	r.write("a", "id;v\n1;12,5\n")
 	r.write("b", "id,v\n1,0.125\n")
 	if got, err := r.readAll(r.source("", "format", "csv", "columns", "v DOUBLE")); got != `{"v":12.5} {"v":0.125}` || err != nil {
+		t.Errorf("got %s and %v", got, err)
+	}
+}
+
+func TestConventions_AProgramDoesNotGetAnotherField(t *testing.T) {
+	r := newRig(t)
+	r.write("a", `{"_id":"1","Name":"a"}`+"\n"+`{"id":"2","_id":"3"}`)
+	spec := r.spec("", "format", "json")
+	spec.RowType = "id STRING, name STRING"
+	s, err := newSource(spec, r.env)
+	require.NoError(t, err)
+	if got, err := r.readAll(s); got != `{"name":"a"} {"id":"2","_id":"3"}` || err != nil {
 		t.Errorf("got %s and %v", got, err)
 	}
 }

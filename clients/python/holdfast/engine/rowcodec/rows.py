@@ -55,6 +55,7 @@ class RowReader:
                 if self._has_defaults:
                     set_defaults(values)
                 return values
+        self.shape.search_closely(len(rows))
         if not self._has_warned and any(self.shape.is_tombstone(row or None) for row in rows):
             self._has_warned = True
             log.warning("a source with a format leaves out tombstones; to get them, read the topic with a deserializer")

@@ -219,7 +219,7 @@ public final class RowShape {
         for (Map.Entry<String, String> member : members.entrySet()) {
             String name = member.getKey();
             String field = names.fieldOf(name);
-            if (field == null || members.containsKey(field)) {
+            if (field == null || !names.fills(name, field, members)) {
                 named.put(name, member.getValue());
             } else if (named.put(field, member.getValue()) != null) {
                 throw new Rows.MismatchException("two columns differ only in how the name " + field + " is spelled", null);

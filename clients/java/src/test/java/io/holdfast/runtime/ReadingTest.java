@@ -53,6 +53,18 @@ class ReadingTest {
         return tests;
     }
 
+    @Test
+    void readersTellFieldsApart() throws IOException {
+        for (JsonNode series : table().get("series")) {
+            for (DeserializationSchema<Sale> schema : List.<DeserializationSchema<Sale>>of(
+                    new JsonDeserializationSchema<>(Sale.class), new RowDeserializationSchema<>(Sale.class))) {
+                for (int i = 0; i < series.get("json").size(); i++) {
+                    check(JSON.valueToTree(Map.of("json", series.get("json").get(i), "gives", series.get("gives").get(i))), schema);
+                }
+            }
+        }
+    }
+
     private static void check(JsonNode one, DeserializationSchema<Sale> schema) {
         Set<String> got = new TreeSet<>();
         try {
