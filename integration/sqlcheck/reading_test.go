@@ -91,6 +91,12 @@ func TestReading_OptionsTakeEffect(t *testing.T) {
 	}
 }
 
+func TestReading_ANULIsNamed(t *testing.T) {
+	r := newRecordRig(t)
+	r.save("k,v\nx,a\x00b\n")
+	r.expect(rowstest.Fails, "NUL character", `SELECT v FROM read_csv('in')`)
+}
+
 // Rule Q101.
 func TestReading_AColumnDoesNotDependOnTheOthers(t *testing.T) {
 	r := newRecordRig(t)

@@ -108,6 +108,9 @@ func (p *fieldParser) explain(t *planv1.Type, field rows.Value, cause error) err
 	if text, err := p.converter.Text(field, 0); err == nil && rows.MeansNull(text) && (kind.Numeric() || kind.Temporal() || kind == rows.Boolean) {
 		return nil
 	}
+	if text, err := p.converter.Text(field, 0); err == nil && bytes.IndexByte(text, 0) >= 0 {
+		return errNUL
+	}
 	if _, err := p.converter.Float(field, 64); err != nil && p.changes && kind == rows.Decimal {
 		return fmt.Errorf("%w; if this is Debezium's base64, let it write schemas, or set its decimal.handling.mode to string", cause)
 	}
@@ -144,6 +147,9 @@ func (p *fieldParser) parsePlain(column *planv1.Column, data []byte) (value.Valu
 	}
 	return p.parse(column, quoted)
 }
+
+// errNUL replaces PostgreSQL's message about an escape of JSON, which the input need not have.
+var errNUL = value.Errorf("22P05", "the value has a NUL character (U+0000), which SQL's text cannot hold; remove it from the input")
 
 var errNotText = errors.New("expected text in UTF-8, got other bytes, which a column of the type bytea can hold")
 
