@@ -28,6 +28,8 @@ type fieldParser struct {
 	dates     textfile.DateSettings
 	// formatsFirst is set if the rules of the formats take precedence over PostgreSQL's. `shifts` is set if they move a time in UTC.
 	formatsFirst, shifts bool
+	// `digits` is how many digits after the second reach PostgreSQL's rounding.
+	digits int
 	// `changes` is set if the records have Debezium's form.
 	changes bool
 	// `cells` has the columns of numbers whose fields `csv` leaves as text.
@@ -49,6 +51,10 @@ func newFieldParser(c *Chain, s *planv1.Source) (*fieldParser, error) {
 		p.shifts = p.formatsFirst && zone != time.UTC
 	} else if c.session.Zone == value.UTC {
 		p.converter.Zone = time.UTC
+	}
+	p.digits = 9
+	if r := s.GetRelations()[0]; slices.ContainsFunc(r.GetKey(), func(i uint32) bool { return isTemporal(r.Columns[i].GetType()) }) {
+		p.digits = 6 // stored keys were cut, and a change must find its row
 	}
 	for _, column := range s.GetRelations()[0].GetColumns() {
 		i := p.csv.Columns.Find(catalog.PathOf(column)[0])

@@ -72,7 +72,7 @@ func (p *fieldParser) parseSpelledTime(column string, t *planv1.Type, field rows
 }
 
 func (p *fieldParser) parseISO(t *planv1.Type, field rows.Value) (_ value.Value, err error) {
-	as := rows.Type{Kind: temporalKinds[t.Kind], Precision: 6}
+	as := rows.Type{Kind: temporalKinds[t.Kind], Precision: p.digits}
 	if as.Kind == rows.Date {
 		as.Kind = rows.Timestamp
 	}
