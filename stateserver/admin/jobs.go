@@ -214,7 +214,7 @@ func (j *jobService) completeAnswer(ctx context.Context, out *holdfastv1.SubmitR
 	})
 	if !out.Joined {
 		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, out.JobId, spec, before)...)
-		out.Warnings = slices.Concat(out.Warnings, jobspec.ShiftedResults(spec), jobspec.ShiftedDays(spec))
+		out.Warnings = append(out.Warnings, jobspec.ShiftedResults(spec)...)
 		out.Notes = append(out.Notes, jobspec.DelayedOutput(spec)...)
 	}
 	if from := r.GetRestore(); !out.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
@@ -240,7 +240,7 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	id, unknown := view.JobID(spec.Name)
 	if unknown != nil {
 		jobspec.DropUnrestored(spec, was, r.DroppedStates)
-		return spec, nil, nil
+		return spec, nil, checkNewVersion(spec)
 	}
 	d := view.Describe(id)
 	alive := !coordinator.Ended(d.GetSummary().GetStatus())
@@ -259,7 +259,15 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	if alive && !r.Fresh {
 		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
 	}
-	return spec, before, e
+	return spec, before, cmp.Or(e, checkNewVersion(spec))
+}
+
+// checkNewVersion refuses a specification that would give wrong results. A process that joins its job is not checked.
+func checkNewVersion(spec *holdfastv1.JobSpec) *holdfastv1.Error {
+	if err := jobspec.CheckDays(spec); err != nil {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "spec")
+	}
+	return nil
 }
 
 // ignoredStarts returns a warning for each source whose starting offsets in the new version will be ignored, because the job
