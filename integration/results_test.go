@@ -412,6 +412,19 @@ func TestResults_TimesInTheWrongUnitAreNamed(t *testing.T) {
 	}
 }
 
+func TestResults_TimesInSecondsSuspendTheJob(t *testing.T) {
+	p, now := newTimed(t, 1, strategy()), time.Now().Unix()
+	p.send(0, now-7200, now-3600, now)
+	p.deploy(1, p.counts(seconds, 0))
+	p.c.WaitJob(p.job, "a suspension that names the unit", func(d *holdfastv1.JobDescription) error {
+		if text := d.GetSummary().String(); d.GetSummary().GetStatus() != holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || !strings.Contains(d.String(), "multiply them by 1000") {
+			return fmt.Errorf("the job is %s", text)
+		}
+		return nil
+	})
+	p.expect()
+}
+
 // keptTotal sums the times in a state of the type T, whose only field `of` returns.
 type keptTotal[T any] struct {
 	of    func(*T) *int64

@@ -42,6 +42,8 @@ type heldTime struct {
 	hasDataTime bool
 	// outputLags is set if data time does not say how complete the output is.
 	outputLags bool
+	// checksUnit is set if timestamps in seconds suspend the job.
+	checksUnit bool
 	// `resumed` is set if the attempt began on another stream, so the client reports its progress again here.
 	resumed bool
 	// cutAt is a source's watermark at the newest cut, excluding the end of time. `cut` is the checkpoint of the newest
@@ -98,7 +100,7 @@ func (x *session) beginTime(f facts) {
 	for i, newest := range f.time.Newest {
 		t.source.Restore(newest, f.time.Shown[i], x.node.Now())
 	}
-	t.coverage = newCoverage(f)
+	t.coverage, t.checksUnit = newCoverage(f), checksUnit(f)
 	if f.watermarks.GetFollowsSink() != "" {
 		t.source.Follow()
 	}
@@ -177,6 +179,9 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered, Vacant: s.Vacant}
 		if s.MaxTimestampMs != nil {
 			p.Newest = max(*s.MaxTimestampMs, math.MinInt64+1)
+		}
+		if t.refusesSeconds(int(s.Split), p.Newest) {
+			return
 		}
 		p.Shown = p.Newest
 		if s.DataTimestampMs != nil {
