@@ -176,12 +176,15 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 			t.x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, but the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
 			return
 		}
-		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered, Vacant: s.Vacant}
+		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered && !f.Last, Vacant: s.Vacant}
 		if s.MaxTimestampMs != nil {
 			p.Newest = max(*s.MaxTimestampMs, math.MinInt64+1)
 		}
 		if t.refusesSeconds(int(s.Split), p.Newest) {
 			return
+		}
+		if s.Unordered && f.Last && t.end.keepsAll {
+			t.source.EndsUnordered()
 		}
 		p.Shown = p.Newest
 		if s.DataTimestampMs != nil {
