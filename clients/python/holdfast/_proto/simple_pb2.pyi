@@ -13,6 +13,7 @@ class FunctionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FUNCTION_KIND_MAP: _ClassVar[FunctionKind]
     FUNCTION_KIND_FILTER: _ClassVar[FunctionKind]
     FUNCTION_KIND_ROLLING_AGGREGATE: _ClassVar[FunctionKind]
+    FUNCTION_KIND_EVENTS: _ClassVar[FunctionKind]
 
 class Partitioning(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -82,6 +83,7 @@ FUNCTION_KIND_UNSPECIFIED: FunctionKind
 FUNCTION_KIND_MAP: FunctionKind
 FUNCTION_KIND_FILTER: FunctionKind
 FUNCTION_KIND_ROLLING_AGGREGATE: FunctionKind
+FUNCTION_KIND_EVENTS: FunctionKind
 PARTITIONING_UNSPECIFIED: Partitioning
 PARTITIONING_BY_KEY: Partitioning
 PARTITIONING_CO_PARTITIONED: Partitioning

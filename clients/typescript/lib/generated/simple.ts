@@ -13,6 +13,7 @@ export enum FunctionKind {
   MAP = 1,
   FILTER = 2,
   ROLLING_AGGREGATE = 3,
+  EVENTS = 4,
 }
 
 export enum Partitioning {

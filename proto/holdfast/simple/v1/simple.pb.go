@@ -30,10 +30,13 @@ type FunctionKind int32
 const (
 	FunctionKind_FUNCTION_KIND_UNSPECIFIED FunctionKind = 0
 	// It turns each record into any number of others.
-	FunctionKind_FUNCTION_KIND_MAP    FunctionKind = 1
+	FunctionKind_FUNCTION_KIND_MAP FunctionKind = 1
+	// It turns a change whose row it rejects into a delete, and passes all deletes.
 	FunctionKind_FUNCTION_KIND_FILTER FunctionKind = 2
 	// It combines each record with the result so far, as `sum` and `reduce` do without a window.
 	FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE FunctionKind = 3
+	// It passes each record on. The program has declared that the records are events, and do not update or delete rows.
+	FunctionKind_FUNCTION_KIND_EVENTS FunctionKind = 4
 )
 
 // Enum value maps for FunctionKind.
@@ -43,12 +46,14 @@ var (
 		1: "FUNCTION_KIND_MAP",
 		2: "FUNCTION_KIND_FILTER",
 		3: "FUNCTION_KIND_ROLLING_AGGREGATE",
+		4: "FUNCTION_KIND_EVENTS",
 	}
 	FunctionKind_value = map[string]int32{
 		"FUNCTION_KIND_UNSPECIFIED":       0,
 		"FUNCTION_KIND_MAP":               1,
 		"FUNCTION_KIND_FILTER":            2,
 		"FUNCTION_KIND_ROLLING_AGGREGATE": 3,
+		"FUNCTION_KIND_EVENTS":            4,
 	}
 )
 
@@ -2338,7 +2343,7 @@ type Input struct {
 	KeyType string `protobuf:"bytes,4,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// 1 for the second stream of a function that connects two, and for the right side of a join.
 	Argument uint32 `protobuf:"varint,5,opt,name=argument,proto3" json:"argument,omitempty"`
-	// The kinds of the program's functions that the records have passed in that step. With them, the node warns of functions that
+	// The kinds of the program's functions that the records have passed in that step, in order. With them, the node refuses functions that
 	// do not follow the updates and deletes of a table.
 	Functions []FunctionKind `protobuf:"varint,6,rep,packed,name=functions,proto3,enum=holdfast.simple.v1.FunctionKind" json:"functions,omitempty"`
 	// The step wants each version of a provisional result at once, despite Plan.holds.
@@ -6056,12 +6061,13 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"QueryEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x19\n" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value*\x83\x01\n" +
+	"\x06_value*\x9d\x01\n" +
 	"\fFunctionKind\x12\x1d\n" +
 	"\x19FUNCTION_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11FUNCTION_KIND_MAP\x10\x01\x12\x18\n" +
 	"\x14FUNCTION_KIND_FILTER\x10\x02\x12#\n" +
-	"\x1fFUNCTION_KIND_ROLLING_AGGREGATE\x10\x03*\xb7\x01\n" +
+	"\x1fFUNCTION_KIND_ROLLING_AGGREGATE\x10\x03\x12\x18\n" +
+	"\x14FUNCTION_KIND_EVENTS\x10\x04*\xb7\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PARTITIONING_BY_KEY\x10\x01\x12\x1f\n" +
