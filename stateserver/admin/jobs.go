@@ -161,6 +161,9 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	var moved bool
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		spec, before, e = settleSpec(view, spec, r, restore, was.GetOperators())
+		if e == nil && !joins(view, spec, r) {
+			e = jobspec.CheckFollowsChanges(spec)
+		}
 		continued := continuedJob(view, spec, r, restore, was)
 		moved = had030(continued)
 		if id, unknown := view.JobID(spec.Name); unknown != nil || view.JobRecord(id).GetRelease() != r.Release {

@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/version"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -384,10 +385,8 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 		return nil, fmt.Errorf("step %d has no output %d", in.GetStep(), in.GetOutput())
 	}
 	s := outputs[in.GetOutput()]
-	for _, kind := range in.GetFunctions() {
-		if out := s.Out(); from.GetFunction() != nil && !slices.Contains(out.Functions, functionKinds[kind]) {
-			out.Functions = append(out.Functions, functionKinds[kind])
-		}
+	if from.GetFunction() != nil && len(in.GetFunctions()) > 0 {
+		s.Out().Functions = lists.Map(in.GetFunctions(), func(kind simplev1.FunctionKind) holdfastv1.FunctionKind { return functionKinds[kind] })
 	}
 	switch in.GetPartitioning() {
 	case simplev1.Partitioning_PARTITIONING_UNSPECIFIED:
@@ -419,6 +418,7 @@ var functionKinds = map[simplev1.FunctionKind]holdfastv1.FunctionKind{
 	simplev1.FunctionKind_FUNCTION_KIND_MAP:               holdfastv1.FunctionKind_FUNCTION_KIND_MAP,
 	simplev1.FunctionKind_FUNCTION_KIND_FILTER:            holdfastv1.FunctionKind_FUNCTION_KIND_FILTER,
 	simplev1.FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE: holdfastv1.FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE,
+	simplev1.FunctionKind_FUNCTION_KIND_EVENTS:            holdfastv1.FunctionKind_FUNCTION_KIND_EVENTS,
 }
 
 // keyBytes maps each key type to its fixed size, or to 0 if the size varies.

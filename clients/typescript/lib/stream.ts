@@ -2,7 +2,7 @@ import { inspect } from "node:util"
 import { accumulating, canAccumulate } from "./accumulators.js"
 import { type AsyncFunction, type AsyncOptions, asyncStep } from "./asynccalls.js"
 import { type BuiltInCall, type Ranked, ranked, type SortOrder, sortField } from "./builtins.js"
-import { type Change, type Changed, changedRows } from "./changes.js"
+import { asDelete, asInsert, type Change, type Changed, changedRows, replacesRow } from "./changes.js"
 import { duration, float64, integer, refuse, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, pack, toBuffer, unpack } from "./columns.js"
 import { type Committed, committedWork } from "./committed.js"
@@ -10,7 +10,7 @@ import { type ConnectorSinkOptions, connectorRecord, connectorSink } from "./con
 import { fileSink } from "./files.js"
 import { interval, propertiesOf, type SinkFormat } from "./formats.js"
 import { Aggregate as Builtin, type DeepPartial, FunctionKind, Partitioning, type Step } from "./generated/simple.js"
-import { after, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
+import { after, areEvents, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
@@ -192,16 +192,41 @@ export class Stream<T> extends Flow<undefined, T> {
     )
   }
 
-  /** Keeps the values for which `f` returns true. */
+  /**
+   * Keeps the values for which `f` returns true. Of a stream of changes, it keeps the matching rows. Deletes pass without a call.
+   * If `f` rejects an update, and also rejects the new row as an insert, the update becomes a delete. That does not hold after
+   * {@link asEvents}.
+   */
   filter<S extends T>(f: (value: T) => value is S, options?: FunctionOptions): Stream<S>
   filter(f: (value: T) => unknown, options?: FunctionOptions): Stream<T>
   filter(f: (value: T) => unknown, options: FunctionOptions = {}): Stream<T> {
-    return this.#then(
+    const mayBeChanges = !!changedRows(this.codec) || this.codec.type === anything.type
+    const ofRows = mayBeChanges && !this.taps.every((tap) => areEvents(tap.vertex, tap.functions))
+    const passRow = (change: T & Change<unknown>, at: Instance, next: Tap<T>): Pending => {
+      if (change.op === "d") return next.put(change, at)
+      const rejected = () => after(f(asInsert(change)), (belongs) => (belongs ? undefined : next.put(asDelete(change), at)))
+      return after(f(change), (keep) => (keep ? next.put(change, at) : rejected()))
+    }
+    const kept = this.#then<T>(
       FunctionKind.FILTER,
       { name: f.name || "filter", ...options },
-      (value, at, next) => after(f(value), (keep) => (keep ? next.put(value, at) : undefined)),
+      (value, at, next) =>
+        ofRows && replacesRow(value)
+          ? passRow(value, at, next)
+          : after(f(value), (keep) => (keep ? next.put(value, at) : undefined)),
       this.codec,
     )
+    // A delete that the filter has made is not the input of the call.
+    if (ofRows) for (const tap of kept.taps) tap.given = undefined
+    return kept
+  }
+
+  /**
+   * Declares that each value is an event of its own, and does not update or delete a row. After this call, a filter only drops
+   * values, and windows, joins and rolling aggregates accept changes.
+   */
+  asEvents(): Stream<T> {
+    return this.#then(FunctionKind.EVENTS, { name: "asEvents" }, (value, at, next) => next.put(value, at), this.codec)
   }
 
   /** Emits any number of results for each value. */
@@ -408,7 +433,7 @@ export class Stream<T> extends Flow<undefined, T> {
     const taps = before.map((tap) => {
       const next = new Tap<R>(tap.vertex, same && tap.given)
       next.emitter = tap.vertex.joined.push(options.name ?? "function")
-      next.functions = [...new Set([...tap.functions, kind])]
+      next.functions = [...tap.functions, kind]
       next.revisions = tap.revisions
       tap.add((value, at) => {
         at.running[0] = next.emitter

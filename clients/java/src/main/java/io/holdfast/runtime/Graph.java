@@ -192,7 +192,7 @@ public final class Graph {
     /** Returns the kinds of the functions that a node's output has passed in the node's step. */
     private static List<FunctionKind> kindsUpTo(Node node) {
         List<FunctionKind> kinds = node == node.head ? new ArrayList<>() : kindsUpTo(node.input().from());
-        if (node.kind != null && !kinds.contains(node.kind)) {
+        if (node.kind != null) {
             kinds.add(node.kind);
         }
         return kinds;

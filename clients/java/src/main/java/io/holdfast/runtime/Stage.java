@@ -115,6 +115,11 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
+    /** Reports whether the function has declared keyed state. */
+    public boolean hasKeyedState() {
+        return node.keyType() != null && node.step.getFunction().getStatesCount() > 0;
+    }
+
     /** Samples a value if a user is peeking at this function. */
     void sample(Object value) {
         if (probe.peeks != null) {

@@ -1,0 +1,27 @@
+// Streams of changes through filters and into sinks.
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import * as hf from "holdfast"
+import { TestRun } from "holdfast/testing"
+
+const kafka = { bootstrapServers: "unused", topics: "topic" }
+const Task = hf.row({ id: hf.integer, open: hf.boolean })
+const tasks = () => hf.fromKafka({ ...kafka, format: hf.changesOf(Task) })
+const change = (op: string, open?: boolean) => ({ value: JSON.stringify({ op, key: { id: 1 }, after: { id: 1, open } }) })
+
+async function opsOf(changes: ReturnType<typeof tasks>): Promise<string> {
+  const ops = changes.rebalance().map(({ op }) => op)
+  const run = await TestRun.start(ops.toKafka(kafka).job({ name: "test" }))
+  await run.send([change("c", false), change("u", true), change("u", false), change("d")])
+  return run
+    .written()
+    .map(({ value }) => String(value))
+    .join("")
+}
+
+test("a filter keeps the matching rows of changes, unless they are events", async () => {
+  assert.equal(await opsOf(tasks().filter(({ after }) => after?.open)), "udd")
+  assert.equal(await opsOf(tasks().filter(async ({ after }) => after?.open)), "udd")
+  const events = tasks().asEvents().rebalance()
+  assert.equal(await opsOf(events.filter(({ after }) => after?.open)), "u")
+})
