@@ -3,8 +3,12 @@ package holdfast
 import (
 	"bytes"
 	"cmp"
+	"fmt"
+	"slices"
 
+	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
+	"github.com/holdfast-io/holdfast/internal/rows"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
@@ -67,4 +71,47 @@ func filteringRows[T any](fn FilterFunction[T], out chain.Emitter[T], here chain
 		change.become(ChangeDelete)
 		return out(held)
 	}
+}
+
+// checkingKeys returns a serializer that fails an update which may have moved its row to another key of the sink, without saying from which.
+func checkingKeys[T any](sinkKey []string, serialize Serializer[T]) Serializer[T] {
+	if sinkKey == nil {
+		return serialize
+	}
+	return func(v T, r *sink.Record) error {
+		if err := serialize(v, r); err != nil || !bytes.HasPrefix(r.Value, []byte(`{"op":"u","key":{`)) {
+			return err
+		}
+		if column := unloggedColumn(r.Value, sinkKey); column != "" {
+			return fmt.Errorf("the update has no former value for the column %s of the sink's key, so it could leave the old row behind; "+
+				"use the source table's key, or give that table REPLICA IDENTITY FULL and start from scratch", column)
+		}
+		return nil
+	}
+}
+
+// unloggedColumn returns a column of the sink's key whose former value an update lacks, or "". If the row does not have the update's own
+// key, the program has converted that key.
+func unloggedColumn(update []byte, sinkKey []string) string {
+	field := func(name string) rows.Value { v, _ := rows.Field(update, name); return v } // the sink rejects a malformed change
+	key := field("key")
+	i := slices.IndexFunc(sinkKey, func(column string) bool { return !hasColumn(key, column) })
+	if i < 0 || !field("before").IsNull() {
+		return ""
+	}
+	for s, after := rows.Fields(key), field("after"); s.Next(); {
+		if !hasColumn(after, string(s.Name)) {
+			return ""
+		}
+	}
+	return sinkKey[i]
+}
+
+func hasColumn(row rows.Value, column string) bool {
+	for s := rows.Fields(row); s.Next(); {
+		if string(s.Name) == column || rows.Fold(string(s.Name)) == rows.Fold(column) {
+			return true
+		}
+	}
+	return false
 }

@@ -64,6 +64,17 @@ func CheckFollowsChanges(s *holdfastv1.JobSpec) *holdfastv1.Error {
 	return invalid(fmt.Sprintf("operators[%q].inputs", refusals[0].operator), refusals[0].String()+orEvents)
 }
 
+// SinkKeys returns the key of each sink, by its uid, that gets the changes of a source without any function having converted them.
+func SinkKeys(s *holdfastv1.JobSpec, sourceUID string) map[string][]string {
+	f, keys := flowOfChanges(s), map[string][]string{}
+	for _, o := range s.GetOperators() {
+		if key := o.Sink.GetProperties()["key"]; key != "" && f.takes[o.Uid].GetUid() == sourceUID && !f.converted[o.Uid] {
+			keys[o.Uid] = strings.Split(key, ",")
+		}
+	}
+	return keys
+}
+
 // caveatsOf returns, for each operator, the caveats of everything upstream.
 func caveatsOf(s *holdfastv1.JobSpec) map[string][]caveat { return flowOfChanges(s).caveats }
 

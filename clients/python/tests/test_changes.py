@@ -45,3 +45,11 @@ def test_a_filter_keeps_the_matching_rows(build, want):
     test = StreamTest(build)
     test.send(*CHANGES)
     assert "".join(change.op for change in test.output()) == want
+
+
+def test_an_update_needs_the_former_key_of_its_sink():
+    sink = hf.PostgresSink("postgres://app@db.invalid/shop", "users", key="user_name")
+    with pytest.raises(ValueError, match="no former value for the column user_name"):
+        sink._cells(hf.Change("u", KEY, after={"id": 1, "user_name": "b"}))
+    for op, key in ("c", KEY), ("u", None), ("u", {"userName": "b"}), ("u", {"renamed": "b"}):
+        assert len(sink._cells(hf.Change(op, key, after={"id": 1, "user_name": "b"}))) == 1

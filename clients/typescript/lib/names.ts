@@ -9,7 +9,8 @@ const [SHORTEST, LONGEST] = [5, 100]
 const [WATCHED_ROWS, MOST_OTHERS, MOST_SHOWN, MOST_CACHED] = [1000, 64, 8, 1024]
 
 /** Returns the form in which "Customer Name", "customer_name" and "customerName" are equal. */
-const fold = (name: string) => name.replace(/[\s_.-]/g, "").toLowerCase()
+/** Returns a name without the case and the separators in which its spellings differ. */
+export const fold = (name: string) => name.replace(/[\s_.-]/g, "").toLowerCase()
 const wordsOf = (name: string): string[] => name.toLowerCase().match(/[\p{L}\p{N}]{4,}/gu) ?? []
 
 /** Counts the letters that must be inserted, deleted or replaced to turn a into b. */

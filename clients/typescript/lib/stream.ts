@@ -397,7 +397,8 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /** Writes a row for each value using any of the nodes' connectors, exactly once. A field that is undefined is absent. */
   toConnector<R>(this: Stream<R>, options: ConnectorSinkOptions<NoInfer<R>>): Sink {
-    return this.#sink(options, { connectorSink: connectorSink(options, !!changedRows(this.codec)) }, connectorRecord(options))
+    const getsChanges = !!changedRows(this.codec)
+    return this.#sink(options, { connectorSink: connectorSink(options, getsChanges) }, connectorRecord(options, getsChanges))
   }
 
   /**

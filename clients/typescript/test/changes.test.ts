@@ -25,3 +25,14 @@ test("a filter keeps the matching rows of changes, unless they are events", asyn
   const events = tasks().asEvents().rebalance()
   assert.equal(await opsOf(events.filter(({ after }) => after?.open)), "u")
 })
+
+const table = { url: "postgres://app@db.invalid/shop", table: "tasks" }
+
+test("an update needs the former key of its sink", async () => {
+  const start = (key: "id" | "open") => {
+    const sink = tasks().toPostgres({ ...table, key })
+    return TestRun.start(sink.job({ name: "test" }))
+  }
+  await (await start("id")).send([change("u", true)])
+  await assert.rejects((await start("open")).send([change("u", true)]), /no former value for the column open/)
+})
