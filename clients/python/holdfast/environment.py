@@ -228,7 +228,7 @@ class StreamExecutionEnvironment(Settings):
             elif node.enter is not None:
                 node.enter(task)
             else:
-                task.deserialize = batch_deserializer(node.deserializer)
+                task.deserialize = batch_deserializer(node.deserializer, node.feeds_rows())
                 task.makes_new_values = type(node.deserializer) is JsonDeserializationSchema
                 task.head, task.is_table = node.connect(task, None), task.is_table or node.is_table
             policies.apply(task, name)

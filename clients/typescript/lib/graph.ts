@@ -1,7 +1,7 @@
 import { types } from "node:util"
 import type { Codec } from "./columns.js"
 import { copy } from "./copies.js"
-import { type DeepPartial, FunctionKind, type Input, Step } from "./generated/simple.js"
+import { type DeepPartial, FunctionKind, type Input, JoinKind, Step } from "./generated/simple.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import type { OperatorOptions, RecordErrorAction } from "./options.js"
 import { recordErrors } from "./policyspec.js"
@@ -188,6 +188,20 @@ export function areEvents({ step, edges }: Vertex, functions: FunctionKind[] = [
   if (functions.includes(FunctionKind.EVENTS)) return true
   const causes = edges.filter((edge) => !(step.join && edge.argument))
   return causes.length > 0 && step.builtIn?.name !== "sql" && causes.every((edge) => areEvents(edge.from, edge.functions))
+}
+
+/**
+ * Reports whether the values of a step become rows that are kept by key: in the table of a join, in a sink with a key, or in a
+ * keyed input of a query. Only functions without keys may be in between.
+ */
+export function feedsRows(from: Vertex): boolean {
+  const keeps = (to: Vertex, edge: Edge) => {
+    const { join, connectorSink, builtIn } = to.step
+    if (join) return edge.argument === 1 && (join.kind === JoinKind.TABLE || join.kind === JoinKind.TABLE_AS_OF)
+    return !!(connectorSink ?? builtIn)?.properties?.key || (!!to.step.function && !edge.keyType && feedsRows(to))
+  }
+  const carriesRows = (edge: Edge) => edge.from === from && !edge.functions?.includes(FunctionKind.EVENTS)
+  return from.neighbours.some((to) => to.edges.some((edge) => carriesRows(edge) && keeps(to, edge)))
 }
 
 /** Returns the vertices that are connected to any of the given ones, in the order in which they were made. */

@@ -36,3 +36,17 @@ test("an update needs the former key of its sink", async () => {
   await (await start("id")).send([change("u", true)])
   await assert.rejects((await start("open")).send([change("u", true)]), /no former value for the column open/)
 })
+
+test("a tombstone fails if its row would stay", async () => {
+  const rows = () => hf.fromKafka({ ...kafka, format: Task })
+  const send = async (sink: hf.Sink) => (await TestRun.start(sink.job({ name: "test" }))).send([{ key: "1", value: null }])
+  const joined = (to: ReturnType<typeof rows>) => {
+    const ids = hf.fromValues(["1"], { uid: "ids" }).keyBy(String)
+    const byId = to.keyBy(({ id }) => String(id))
+    return ids.join(byId, { table: "newest" }).print()
+  }
+  await assert.rejects(send(rows().toPostgres({ ...table, key: "id" })), /is a tombstone/)
+  await assert.rejects(send(joined(rows().rebalance())), /is a tombstone/)
+  await send(joined(rows().asEvents()))
+  await send(rows().toPostgres(table))
+})

@@ -125,6 +125,18 @@ class Node:
         declared = (given.table or given.node.is_events() or given.node.takes_events() for given in self.inputs)
         return bool(self.inputs) and not self.declares_sql() and all(declared)
 
+    def feeds_rows(self) -> bool:
+        """Reports whether the values become rows that are kept by key: in the table of a join, in a sink with a key, or in a
+        keyed input of a query. Only functions without keys may be in between."""
+        return any(given.table or node._keeps_rows() for node, given in self.consumers)
+
+    def _keeps_rows(self) -> bool:
+        if self.sink is not None:
+            return self.flow.takes_withdrawals
+        if self.elsewhere is not None and self.declares_sql():
+            return bool(self.elsewhere.built_in.properties.get("key"))
+        return not self.keyed() and not self.is_events() and self.feeds_rows()
+
     def keyed(self) -> bool:
         return any(given.partitioning in KEYED for given in self.inputs)
 

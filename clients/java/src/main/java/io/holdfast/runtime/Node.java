@@ -3,6 +3,7 @@ package io.holdfast.runtime;
 import io.holdfast.connectors.CommittedSink;
 import io.holdfast.functions.*;
 import io.holdfast.simple.v1.FunctionKind;
+import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.simple.v1.Partitioning;
 import io.holdfast.simple.v1.Step;
 import io.holdfast.types.TypeInformation;
@@ -210,6 +211,14 @@ public final class Node {
         List<Edge> causes = arguments.stream().limit(step.hasJoin() ? 1 : arguments.size()).flatMap(in -> in.edges.stream()).toList();
         return kind == FunctionKind.FUNCTION_KIND_EVENTS || !causes.isEmpty() && !step.getBuiltIn().getName().equals("sql")
                 && causes.stream().allMatch(edge -> edge.from.emitsEvents());
+    }
+
+    /** Reports whether the step keeps the values of an argument as rows, by their keys. */
+    boolean keepsRows(int argument) {
+        JoinKind join = step.getJoin().getKind();
+        return step.hasJoin() && argument == 1 && (join == JoinKind.JOIN_KIND_TABLE || join == JoinKind.JOIN_KIND_TABLE_AS_OF)
+                || !step.getConnectorSink().getPropertiesOrDefault("key", "").isEmpty()
+                || !step.getBuiltIn().getPropertiesOrDefault("key", "").isEmpty();
     }
 
     /** Reports whether the step passes the values of its input on to the program without looking into them. */
