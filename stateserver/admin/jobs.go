@@ -170,6 +170,9 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 			warnings = append(warnings, jobspec.UncheckedStates(continued.GetOperators(), spec)...)
 		}
 	})
+	if e == nil {
+		e = j.s.checkEmptyTargets(ctx, spec, before, r, restore)
+	}
 	if e != nil {
 		return nil, failure.Status(e)
 	}

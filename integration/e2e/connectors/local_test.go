@@ -116,8 +116,11 @@ func TestRunLocal_ABugAndAFreshStart(t *testing.T) {
 	if out, code := run("row['n']"); code != 0 || strings.Contains(out, warning) {
 		t.Errorf("want the fixed program to finish without a warning, got %d:\n%s", code, out)
 	}
-	if out, code := run("row['n']", "--fresh"); code != 0 || !strings.Contains(out, warning) {
-		t.Errorf("want a fresh start to warn, got %d:\n%s", code, out)
+	if out, code := run("row['n']", "--fresh"); code == 0 || !strings.Contains(out, "has earlier output") {
+		t.Errorf("want a fresh start to be refused, got %d:\n%s", code, out)
+	}
+	if out, code := run("row['n']", "--fresh", "--keep-output"); code != 0 || !strings.Contains(out, warning) {
+		t.Errorf("want a fresh start that keeps the output to warn, got %d:\n%s", code, out)
 	}
 }
 
