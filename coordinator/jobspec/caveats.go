@@ -75,6 +75,15 @@ func SinkKeys(s *holdfastv1.JobSpec, sourceUID string) map[string][]string {
 	return keys
 }
 
+// IsFiltered reports whether the changes of a source reach a filter.
+func IsFiltered(s *holdfastv1.JobSpec, sourceUID string) bool {
+	f := flowOfChanges(s)
+	filters := func(in *holdfastv1.OperatorInput) bool {
+		return f.takes[in.OperatorUid].GetUid() == sourceUID && slices.Contains(in.Functions, holdfastv1.FunctionKind_FUNCTION_KIND_FILTER)
+	}
+	return slices.ContainsFunc(s.GetOperators(), func(o *holdfastv1.Operator) bool { return slices.ContainsFunc(o.Inputs, filters) })
+}
+
 // caveatsOf returns, for each operator, the caveats of everything upstream.
 func caveatsOf(s *holdfastv1.JobSpec) map[string][]caveat { return flowOfChanges(s).caveats }
 

@@ -243,7 +243,7 @@ func TestFollow_InEachLanguage(t *testing.T) {
 			r.db.Query(t, "CREATE TABLE low (LIKE typed INCLUDING ALL)")
 			r.start()
 			for _, sql := range []string{"", `UPDATE accounts SET n = 1 WHERE id < 3; DELETE FROM accounts WHERE id = 3; UPDATE accounts SET id = 9 WHERE id = 4;
-				UPDATE accounts SET notes = NULL WHERE id = 5; INSERT INTO accounts (notes) VALUES ('new')`} {
+				UPDATE accounts SET notes = NULL WHERE id = 5; INSERT INTO accounts (notes) VALUES ('new')`, "UPDATE accounts SET n = 0 WHERE id = 2"} {
 				r.db.Query(t, sql)
 				r.awaitCopy("typed")
 				r.awaitCopy("untyped")

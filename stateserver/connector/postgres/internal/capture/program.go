@@ -16,6 +16,8 @@ type programConsumer struct {
 	rules   programRules
 	types   map[uint32]valueType
 	scratch []byte
+	// isFiltered is set if a filter may have kept any row from its receivers.
+	isFiltered bool
 }
 
 // OpenReader implements [Rules].
@@ -49,6 +51,7 @@ func (r *programConsumer) Reset() { clear(r.types) }
 
 // CheckDefinitions implements [Consumer]. A new source needs former rows if a sink has another key than the table.
 func (r *programConsumer) CheckDefinitions(_ context.Context, tables []*Table) error {
+	r.isFiltered = r.Spec.IsFiltered != nil && r.Spec.IsFiltered(r.Options.JobID)
 	if !r.IsNew() || r.Spec.SinkKeys == nil {
 		return nil
 	}
