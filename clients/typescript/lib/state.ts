@@ -1,6 +1,7 @@
 import { duration, refuse } from "./codecs.js"
 import { Cells, type Codec, decode, pairs, toBuffer, unpack } from "./columns.js"
 import { type Column, type Found, StateKind as Kind, Operation, State } from "./generated/simple.js"
+import { keeping } from "./kept.js"
 import { type Change, checkSize, STATE_BYTES } from "./reply.js"
 import { schemaOfMap, schemaText } from "./schemas.js"
 
@@ -151,8 +152,9 @@ function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, op
   // Each value begins with its version if, and only if, the state has migrations.
   const prefix = Object.keys(migrates).length ? Buffer.alloc(4) : undefined
   prefix?.writeUInt32LE(version)
+  const kept = keeping(codec)
   const write = (value: T) => {
-    const data = toBuffer(codec.encode(value))
+    const data = toBuffer(kept.encode(value))
     checkSize(data.length, STATE_BYTES)
     return prefix ? Buffer.concat([prefix, data]) : data
   }

@@ -14,6 +14,7 @@ import { after, areEvents, behind, type Edge, each, placed, Tap, Vertex } from "
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
+import { keeping } from "./kept.js"
 import { joinKeyCheck, keyEncoder, keyTypeOf, NULL_KEY } from "./keys.js"
 import type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction } from "./options.js"
 import { type PostgresSinkOptions, postgresSink } from "./postgres.js"
@@ -508,9 +509,10 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     const counted = windows.late ? this.codec : { ...this.codec, encode: () => "" }
     const aggregate = <A, V>(
       f: Aggregate<T, A, V>,
-      codec: Codec<A> = anything,
+      declared: Codec<A> = anything,
       kind = "aggregate",
     ): Stream<WindowResult<K, V>> => {
+      const codec = keeping(declared)
       const addAll = (held: A, all: T[]) => all.reduce((sum, one) => f.add(sum, one), held)
       const merges = "gap" in windows || ("slide" in windows && (windows.slide ?? 0) > 0)
       const added = (list: Buffer | null, { cells, references, row }: Instance) => {

@@ -6,6 +6,7 @@ import { decode, toBuffer } from "../dist/columns.js"
 import { copy } from "../dist/copies.js"
 import { isOn } from "../dist/environment.js"
 import { keyEncoder } from "../dist/keys.js"
+import { Table } from "../dist/state.js"
 
 async function warning(cause: () => unknown): Promise<string> {
   const warned = once(process, "warning")
@@ -67,9 +68,29 @@ test("what cannot be copied or stored whole is reported by its class", async () 
   const account = new Account()
   assert.match(await warning(() => assert.equal(copy([account])[0], account)), /a Account cannot be copied/)
   class Counts extends Map {}
-  assert.match(await warning(() => hf.structured(Counts).encode(new Counts())), /a Counts arrives with only its public fields/)
+  assert.throws(() => hf.structured(Counts).encode(new Counts()), /a Counts would lose its private content/)
+  assert.throws(() => hf.structured(Account).encode(account), /a Account would lose its private content/)
   class Path extends Array {}
-  assert.match(await warning(() => hf.structured().encode(new Path())), /a Path arrives as a plain Array/)
+  assert.throws(() => hf.structured().encode(new Path()), /a Path would arrive as a plain Array/)
+})
+
+test("a row in state comes back equal, or is refused", () => {
+  const fields = { n: hf.integer, at: hf.optional(hf.timestamp), raw: hf.optional(hf.bytes), tags: hf.optional(hf.array(hf.string)) }
+  for (const codec of [hf.row(fields), hf.row({ ...fields, more: hf.optional(hf.anyJson) })] as hf.Codec<unknown>[]) {
+    const declared = hf.value(codec)
+    const state = declared.open(new Table(declared.spec, () => 0))
+    const fitting = { n: 1, at: new Date(5), raw: Buffer.from("a"), tags: ["a"] }
+    state.set(fitting)
+    assert.deepEqual(state.get(), fitting)
+    assert.throws(() => state.set({ n: 1, visits: 5 }), /in the field visits: the row type does not declare the field/)
+    assert.throws(() => state.set({ n: "1" }), /in the field n: '1' would come back from state as 1/)
+    assert.throws(() => state.set({ n: 1, tags: [1] }), /in the field tags: 1 would come back/)
+    assert.throws(() => state.set(Object.assign(new Point([]), { n: 1 })), /Point .* would come back/)
+    for (const more of [new Set(["a"]), new Map([[1, 2]]), new Date(0), 5n, Number.NaN, [undefined], { raw: Buffer.from("a") }]) {
+      assert.throws(() => state.set({ n: 1, more }), /in the field more: /)
+    }
+    assert.deepEqual(state.get(), fitting)
+  }
 })
 
 test("a refusal names the field", () => {
