@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/migration"
+	"github.com/holdfast-io/holdfast/internal/stateschema"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -160,6 +161,10 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	var before *holdfastv1.JobSpec
 	var moved bool
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		// A node of release 0.6.0 would not tell its programs to sort.
+		if stateschema.SortsKeys(spec) && (!feature.MigratedJobs.EnabledAt(version) || continuesUnsortedKeys(view, spec, r, restore, was)) {
+			spec = withUnsortedKeys(spec)
+		}
 		spec, before, e = settleSpec(view, spec, r, restore, was.GetOperators())
 		if e == nil && !joins(view, spec, r) {
 			e = jobspec.CheckFollowsChanges(spec)

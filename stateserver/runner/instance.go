@@ -48,7 +48,7 @@ func (f *function) open(at rounds.Place) (rounds.Instance, error) {
 	err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_OPEN, Open: &simplev1.Open{
 		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt, Chain: at.Chain,
 		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism, LocalOutputs: f.localOutputs(at.Receivers),
-		SourceValues: at.FromSource, Prefixes: f.takesPrefixes(),
+		SourceValues: at.FromSource, Prefixes: f.takesPrefixes(), SortsKeys: f.session.graph.SortsKeys,
 	}}, nil)
 	if err != nil {
 		return nil, errors.Join(err, in.Close())

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/stateschema"
 	"github.com/holdfast-io/holdfast/internal/version"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -180,12 +181,21 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 			UID: cmp.Or(s.GetUid(), fmt.Sprintf("step-%d", i)), Name: s.GetName(),
 			Parallelism: int(s.GetParallelism()), MaxParallelism: int(s.GetMaxParallelism()), NewChain: s.GetNewChain(),
 		}
-		b.env.DescribeClasses(step.UID, s.GetSchemas())
+		b.env.DescribeClasses(step.UID, b.schemasOf(s))
 		if err := add(i, s, step); err != nil {
 			return refusal{fmt.Errorf("the plan cannot run: step %d (%.128q): %w", i, step.UID, err)}
 		}
 	}
 	return nil
+}
+
+// schemasOf returns the schemas of a step, with the program's offer to sort the fields of its keys (rule S35).
+func (b *planner) schemasOf(s *simplev1.Step) map[string]string {
+	schemas := maps.Clone(s.GetSchemas())
+	if b.plan.GetSortsKeys() && schemas["keys"] != "" {
+		schemas[stateschema.SortedKeys] = `{"type":"any"}`
+	}
+	return schemas
 }
 
 // build creates the graph of a job.

@@ -2,6 +2,7 @@ import { duration, refuse } from "./codecs.js"
 import { Cells, type Codec, decode, pairs, toBuffer, unpack } from "./columns.js"
 import { type Column, type Found, StateKind as Kind, Operation, State } from "./generated/simple.js"
 import { keeping } from "./kept.js"
+import { encodeKey } from "./keys.js"
 import { type Change, checkSize, STATE_BYTES } from "./reply.js"
 import { schemaOfMap, schemaText } from "./schemas.js"
 
@@ -242,10 +243,13 @@ function openMap<K, V>(keys: Codec<K>, ...[table, write, read]: Parameters<Opene
     }
     return all.get(name)
   }
-  const [nameOf, bytesOf] = [
-    (key: K) => toBuffer(keys.encodeKey?.(key) ?? keys.encode(key)).toString("latin1"),
-    (name: string) => Buffer.from(name, "latin1"),
-  ]
+  const bytesOf = (name: string) => Buffer.from(name, "latin1")
+  const nameOf = (key: K) => {
+    const name = toBuffer(encodeKey(keys, key, true)).toString("latin1")
+    if (keys.type !== "json") return name
+    const unsorted = toBuffer(encodeKey(keys, key, false)).toString("latin1") // as release 0.6.0 stored it
+    return unsorted !== name && entry(unsorted) ? unsorted : name
+  }
   const sorted = () => [...entries()].sort(([a], [b]) => (a < b ? -1 : 1))
   const put = (name: string, data: Buffer | null) => {
     note(name, data)

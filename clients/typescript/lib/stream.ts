@@ -38,11 +38,11 @@ export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ c
 type Route<K, T> = {
   partitioning?: Partitioning
   key?: Codec<K>
-  mark?(row: Row, value: T, side?: JoinSide): void
+  mark?(row: Row, value: T, at: Instance, side?: JoinSide): void
 }
 
 /** One input of a join. An outer side emits its values that have no partner. */
-type JoinSide = { outer: boolean; canMatch(key: unknown, type: string): boolean }
+type JoinSide = { outer: boolean; canMatch(key: unknown, type: Codec<unknown>): boolean }
 
 /** A result of an outer join. */
 type Joined<K, L, R> = { key: K; left: L; right: R }
@@ -166,7 +166,7 @@ export class Flow<K, T> {
       const complete = write ?? (tap.given === this.codec ? undefined : encodeWith(this.codec))
       tap.add((value, at) => {
         const row: Row = { cause: at.row, value: undefined, key: undefined, timestamp: at.assigned }
-        mark?.(row, value, side)
+        mark?.(row, value, at, side)
         if (row.key === NULL_KEY && !side?.outer) return
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
@@ -284,9 +284,9 @@ export class Stream<T> extends Flow<undefined, T> {
   ): KeyedStream<NoInfer<K>, T> {
     const { type = string as Codec<K>, coPartitioned } = options
     const encode = keyEncoder(type)
-    const mark = (row: Row, value: T, side?: JoinSide) => {
+    const mark = (row: Row, value: T, at: Instance, side?: JoinSide) => {
       const key = f(value) as K
-      row.key = !side || side.canMatch(key, type.type) ? encode(key) : NULL_KEY
+      row.key = !side || side.canMatch(key, type) ? encode(key, at.subtask.sortsKeys) : NULL_KEY
     }
     const partitioning = coPartitioned ? Partitioning.CO_PARTITIONED : Partitioning.BY_KEY
     return new KeyedStream(this.taps, this.codec, { partitioning, key: type, mark })
