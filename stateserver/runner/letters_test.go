@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/internal/require"
+	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
@@ -82,4 +83,43 @@ func TestLetters_KeepTheirGuaranteeUntilTheNextRelease(t *testing.T) {
 		}
 		return nil
 	})
+}
+
+// Rule S12.
+func TestFailedRecords_AreUndoneInOperatorState(t *testing.T) {
+	t.Parallel()
+	pass := func(r *record) error {
+		r.emit(0, nil, string(r.value))
+		return nil
+	}
+	failOn := func(value string) func(*record) error {
+		return func(r *record) error {
+			if string(r.value) == value {
+				return errBad
+			}
+			return pass(r)
+		}
+	}
+	p := newProgram(t, `job_name: "undone" steps { uid: "source" given_source {} }
+		steps { uid: "keep" inputs { step: 0 } function { operator_states { name: "seen" kind: STATE_KIND_OPERATOR_LIST type: "string" } } }
+		steps { uid: "later" inputs { step: 1 } function {} }`, functions{"keep": failOn("b"), "later": failOn("d")})
+	var seen []string
+	p.raw = func(uid string, call *simplev1.Call) []*simplev1.Answer {
+		if uid != "keep" {
+			return nil
+		}
+		p.with(func() {
+			seen = seen[:len(seen)-int(call.GetUndoneCalls())]
+			if call.GetKind() == simplev1.CallKind_CALL_KIND_RECORDS {
+				seen = append(seen, string(call.GetRecords().GetValues().GetData()))
+			}
+		})
+		if call.GetKind() == simplev1.CallKind_CALL_KIND_SNAPSHOT {
+			return []*simplev1.Answer{{Id: call.GetId(), OperatorStates: [][]byte{{}}}}
+		}
+		return nil
+	}
+	p.give(0, given{value: "a"}, given{value: "b"}, given{value: "c"}, given{value: "d"}, given{value: "e"})
+	p.set("execution.record-errors.action", "skip").finish(cluster(t, 1))
+	p.with(func() { same(t, seen, "a", "c", "e") })
 }

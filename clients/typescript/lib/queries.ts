@@ -78,7 +78,12 @@ export class QueryClient {
   }
 
   /** `mapKeys` has each form in which the request's map key may be stored. */
-  #query<K, V>(request: QueryRequest, keyType: Codec<K>, read: (data: Buffer) => V, mapKeys = [request.mapKey]): StateQuery<K, V> {
+  #query<K, V>(
+    request: QueryRequest,
+    keyType: Codec<K>,
+    read: (data: Buffer) => V,
+    mapKeys = [request.mapKey],
+  ): StateQuery<K, V> {
     const send = async (fields: Partial<QueryRequest>) => {
       const answer = await this.#nodes.send({ ...request, ...fields })
       const entries = answer.entries.map(({ key, value }) => ({

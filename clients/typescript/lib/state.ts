@@ -90,6 +90,8 @@ export class Table {
    */
   leftOut = new Set<number>()
   ask?: (key: number, mapKey?: Buffer) => Found | undefined
+  /** For operator state, collects the functions that revert the changes of the current call (rule S12). */
+  reverts?: (() => void)[]
   #given = new Cells()
   #contents: unknown[] = []
 
@@ -124,6 +126,8 @@ export class Table {
   /** Replaces the content with a value, or with an empty list or map. Earlier changes need not be sent. */
   replace(content: unknown, value: Buffer | null): void {
     const key = this.key()
+    const before = this.#contents[key]
+    this.reverts?.push(() => this.#contents.fill(before))
     this.#contents[key] = content
     this.changes[key] = [{ key, operation: Operation.SET, value }]
   }
@@ -191,7 +195,9 @@ function openList<T>(...[table, write, read]: Parameters<Opener<T, unknown>>): L
     return list.all
   }
   const add = (data: Buffer) => {
-    known().all.push(data)
+    const { all } = known()
+    all.push(data)
+    table.reverts?.push(() => all.pop())
     table.log(Operation.ADD, data)
   }
   const replace = (all: Buffer[]) => {
@@ -252,6 +258,10 @@ function openMap<K, V>(keys: Codec<K>, ...[table, write, read]: Parameters<Opene
   }
   const sorted = () => [...entries()].sort(([a], [b]) => (a < b ? -1 : 1))
   const put = (name: string, data: Buffer | null) => {
+    if (table.reverts) {
+      const before = entry(name) ?? null
+      table.reverts.push(() => note(name, before))
+    }
     note(name, data)
     table.log(Operation.PUT, data, bytesOf(name))
   }

@@ -113,3 +113,32 @@ test("a page that would be read again for ever suspends the job", async () => {
   assert.equal(await suspends({ values: [1], end: true }), false)
   assert.equal(await suspends({ values: [] }), false)
 })
+
+test("the changes of undone calls leave operator state", async () => {
+  const states = { seen: hf.operatorList(hf.string), last: hf.broadcastMap(hf.string, hf.string) }
+  const record = (at: Instance) => {
+    const [{ seen, last }, value] = [at.states as hf.States<typeof states>, at.cells.values.read(hf.string, at.row)]
+    if (value === "clear") for (const state of [seen, last]) state.clear()
+    seen.add(value)
+    last.set("last", value)
+    last.set(value, "seen")
+    return undefined
+  }
+  const instance = new Instance({ states, record })
+  await instance.execute(Call.fromPartial({ kind: CallKind.OPEN, open: {} }))
+  const calls = [
+    ["a", 1n, 0],
+    ["b", 2n, 0],
+    ["clear", 2n, 0],
+    ["c", 3n, 2],
+    ["d", 4n, 0],
+  ] as const
+  for (const [value, round, undoneCalls] of calls) {
+    await instance.execute(
+      Call.fromPartial({ kind: CallKind.RECORDS, records: { count: 1, values: column([value]) }, round, undoneCalls }),
+    )
+  }
+  await instance.execute(Call.fromPartial({ kind: CallKind.SNAPSHOT, undoneCalls: 1 }))
+  const { seen, last } = instance.states as hf.States<typeof states>
+  assert.deepEqual([seen.get(), last.entries().join(" ")], [["a", "c"], "a,seen c,seen last,c"])
+})

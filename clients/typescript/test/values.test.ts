@@ -75,7 +75,12 @@ test("what cannot be copied or stored whole is reported by its class", async () 
 })
 
 test("a row in state comes back equal, or is refused", () => {
-  const fields = { n: hf.integer, at: hf.optional(hf.timestamp), raw: hf.optional(hf.bytes), tags: hf.optional(hf.array(hf.string)) }
+  const fields = {
+    n: hf.integer,
+    at: hf.optional(hf.timestamp),
+    raw: hf.optional(hf.bytes),
+    tags: hf.optional(hf.array(hf.string)),
+  }
   for (const codec of [hf.row(fields), hf.row({ ...fields, more: hf.optional(hf.anyJson) })] as hf.Codec<unknown>[]) {
     const declared = hf.value(codec)
     const state = declared.open(new Table(declared.spec, () => 0))
@@ -110,7 +115,10 @@ test("an object without a prototype comes back without one, and as a key has the
 test("equal keys have the same bytes", () => {
   const encode = keyEncoder(hf.structured<unknown>(Point))
   const pairs = [
-    [{ shop: { id: 1, country: "de" }, all: [{ b: 1, a: -0 }] }, { all: [{ a: 0, b: 1 }], shop: { country: "de", id: 1 } }],
+    [
+      { shop: { id: 1, country: "de" }, all: [{ b: 1, a: -0 }] },
+      { all: [{ a: 0, b: 1 }], shop: { country: "de", id: 1 } },
+    ],
     [new Set([{ b: 1, a: 2 }, "x"]), new Set(["x", { a: 2, b: 1 }])],
     [new Map(Object.entries({ b: 1, a: 2 })), new Map(Object.entries({ a: 2, b: 1 }))],
     [Object.assign(new Point([1]), { b: 1, a: new Date(1) }), Object.assign(new Point([1]), { a: new Date(1), b: 1 })],
@@ -123,7 +131,10 @@ test("equal keys have the same bytes", () => {
 test("a job with unsorted keys keeps their bytes, and refuses a second order", () => {
   const encode = keyEncoder(hf.json<object>())
   assert.equal(encode({ shop: 1, item: { item: 2, shop: 1 } }, false), '{"shop":1,"item":{"item":2,"shop":1}}')
-  assert.throws(() => encode({ item: 2, shop: 1 }, false), /a key lists its fields as item, shop, but an earlier one as shop, item/)
+  assert.throws(
+    () => encode({ item: 2, shop: 1 }, false),
+    /a key lists its fields as item, shop, but an earlier one as shop, item/,
+  )
 })
 
 test("equal keys of a map share their entry, and an entry that was stored unsorted is found", () => {
@@ -134,12 +145,20 @@ test("equal keys of a map share their entry, and an entry that was stored unsort
   state.set({ b: 1, a: 1 }, `${state.get({ b: 1, a: 1 })} and new`)
   state.set({ b: 2, a: 2 }, "first")
   state.set({ a: 2, b: 2 }, "second")
-  assert.deepEqual(state.entries().map(([, text]) => text), ["second", "old and new"])
+  assert.deepEqual(
+    state.entries().map(([, text]) => text),
+    ["second", "old and new"],
+  )
 })
 
 test("a join refuses a bigint where it has had a number that could be equal", () => {
   const [canMatch, type] = [joinKeyCheck(), hf.structured<unknown>()]
-  for (const key of [{ id: 1, n: 1n }, { n: 2n, id: 2 }, { id: 2n ** 60n, n: 1.5 }]) assert.ok(canMatch(key, type))
+  for (const key of [
+    { id: 1, n: 1n },
+    { n: 2n, id: 2 },
+    { id: 2n ** 60n, n: 1.5 },
+  ])
+    assert.ok(canMatch(key, type))
   assert.throws(() => canMatch({ id: 1n, n: 1n }, type), /mix numbers and bigints/)
 })
 
