@@ -132,3 +132,18 @@ def test_a_value_that_a_state_would_change_is_named_once(caplog, type_, value, t
 def test_the_field_that_cannot_go_to_another_subtask_is_named():
     with pytest.raises(TypeError, match=r"a Order cannot be pickled, because of its field \.lines\[1\]\['lock'\]"):
         Pickled("parse").hold(Order([1, {"lock": threading.Lock()}]))
+
+
+@pytest.mark.parametrize("keys", [
+    [-2, -1, 1, 2, 255, 256, 1000], [-2.5, -0.5, 0.5, 3.0, 1e9], [Decimal("-1"), Decimal(9), Decimal(10), Decimal(100)],
+    [(1, 9), (1, 10), (2, 0), (10, 1)], ["", "a", "ab", "é"],
+])
+def test_a_range_of_a_map_has_the_keys_between_its_ends(keys):
+    @hf.stateful(entries=hf.MapStateDescriptor("entries", str, key_type=type(keys[0])))
+    def ranges(value, entries):
+        entries.put_all(dict.fromkeys(reversed(keys), value))
+        return [[key for key, _ in entries.between(first, end)] for first in keys for end in keys]
+
+    test = StreamTest(lambda values: values.key_by(str).map(ranges))
+    test.send("a")
+    assert test.output() == [[[key for key in keys if first <= key < end] for first in keys for end in keys]]
