@@ -79,7 +79,7 @@ class TextKeys:
         self.type = parts(type_)[0]
         if not isinstance(self.type, type) or getattr(self.type, "__hash__", None) is None or self.type in (object, Any):
             raise Unkept(f"{getattr(type_, '__name__', type_)!s} cannot be the type of keys")
-        self._json = ExactJson("a key", Types(type_).forms)
+        self._json = ExactJson(Types(type_).forms, of_keys=True)
         form = self._json.form(self.type)
         if form is None:
             raise Unkept(f"{self.type.__name__} cannot be the type of keys")
