@@ -122,6 +122,13 @@ final class QuickJson {
         return read(new JsonText(data, at, length));
     }
 
+    /** Like {@link #read}, but also returns null if the text has members that the type lacks. */
+    Object readAll(byte[] data, int at, int length) {
+        JsonText in = new JsonText(data, at, length);
+        Object value = read(in);
+        return in.skipped ? null : value;
+    }
+
     /**
      * Reads a value and notes its content, or returns null if Jackson must read it. If the text has members that the type lacks,
      * {@code maySkip} says whether that is right.
