@@ -226,7 +226,7 @@ public class DataStream<T> {
             StateDescriptor<?>... states) {
         Node step = env.graph.add(new Node(List.of(new Node.Argument(edges, in.asPlain(), null))));
         step.step.setUid(uid).setElsewhere(Elsewhere.newBuilder().setInputType(in.name()).setOutputType(out.name())
-                .addAllStates(Arrays.stream(states).map(state -> state.toProto(env.modes())).toList()));
+                .addAllStates(Arrays.stream(states).map(StateDescriptor::toProto).toList()));
         return env.behind(step, out);
     }
 

@@ -82,6 +82,7 @@ public final class Graph {
         }
         modes = settings.get();
         timing.prune(nodes);
+        timing.checkBranches();
         nameQueries();
         for (Node node : nodes) {
             if (node.function != null) {
