@@ -18,7 +18,6 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/migration"
-	"github.com/holdfast-io/holdfast/internal/stateschema"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -162,7 +161,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	var moved bool
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		// A node of release 0.6.0 would not tell its programs to sort.
-		if stateschema.SortsKeys(spec) && (!feature.MigratedJobs.EnabledAt(version) || continuesUnsortedKeys(view, spec, r, restore, was)) {
+		if traits.SortsKeys(spec) && (!feature.MigratedJobs.EnabledAt(version) || continuesUnsortedKeys(view, spec, r, restore, was)) {
 			spec = withUnsortedKeys(spec)
 		}
 		spec, before, e = settleSpec(view, spec, r, restore, was.GetOperators())

@@ -6,16 +6,16 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	"github.com/holdfast-io/holdfast/internal/stateschema"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // withUnsortedKeys returns a copy of a specification whose keys keep the order in which the program writes their fields.
 func withUnsortedKeys(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 	spec = proto.CloneOf(spec)
 	for _, o := range spec.Operators {
-		delete(o.Schemas, stateschema.SortedKeys)
+		delete(o.Schemas, traits.SortedKeys)
 	}
 	return spec
 }
@@ -27,8 +27,8 @@ func continuesUnsortedKeys(view *coordinator.View, spec *holdfastv1.JobSpec, r *
 		return false
 	}
 	before := continuedJob(view, withUnsortedKeys(spec), r, restore, restored)
-	return !stateschema.SortsKeys(before) && slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool {
+	return !traits.SortsKeys(before) && slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool {
 		isSame := func(was *holdfastv1.Operator) bool { return was.GetUid() == o.GetUid() }
-		return o.Schemas[stateschema.SortedKeys] != "" && slices.ContainsFunc(before.GetOperators(), isSame)
+		return o.Schemas[traits.SortedKeys] != "" && slices.ContainsFunc(before.GetOperators(), isSame)
 	})
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/lists"
-	"github.com/holdfast-io/holdfast/internal/stateschema"
 	"github.com/holdfast-io/holdfast/internal/version"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -193,7 +192,7 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 func (b *planner) schemasOf(s *simplev1.Step) map[string]string {
 	schemas := maps.Clone(s.GetSchemas())
 	if b.plan.GetSortsKeys() && schemas["keys"] != "" {
-		schemas[stateschema.SortedKeys] = `{"type":"any"}`
+		schemas[traits.SortedKeys] = `{"type":"any"}`
 	}
 	return schemas
 }

@@ -15,8 +15,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/readprogress"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
-	"github.com/holdfast-io/holdfast/internal/stateschema"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 const (
@@ -84,7 +84,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
-	e.SortsKeys = stateschema.SortsKeys(submitted.GetSpec())
+	e.SortsKeys = traits.SortsKeys(submitted.GetSpec())
 	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec)}
 	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(submitted.GetSpec())
 	r.restarted = submitted.GetJoined() && !request.GetStandsBy()

@@ -1,4 +1,4 @@
-package stateschema
+package traits
 
 import (
 	"slices"
