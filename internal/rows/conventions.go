@@ -13,9 +13,11 @@ type Way uint16
 
 // The ways to read a number such as 1.250, a date such as 03.04.2026, and another spelling of a column's name.
 const (
-	DecimalPoint, DecimalComma Way = 1, 2
-	DayFirst, MonthFirst       Way = 1, 2
-	sameField, otherField      Way = 1, 2
+	DecimalPoint          Way = 1
+	DecimalComma          Way = 2
+	DayFirst              Way = 1
+	MonthFirst            Way = 2
+	sameField, otherField Way = 1, 2
 )
 
 // Facts say what is known about one ambiguity. They are stored in checkpoints. The two lowest bits have the ways that unambiguous values
