@@ -1,7 +1,6 @@
 package job
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -36,8 +35,6 @@ type submission struct {
 	fresh    bool
 	replaces uint32
 	dropped  []string
-	// needsEmptyTargets is set with `fresh`, unless HOLDFAST_KEEP_OUTPUT decides.
-	needsEmptyTargets bool
 }
 
 // readSubmission reads HOLDFAST_RELEASE and the variables that `holdfast run` sets.
@@ -47,15 +44,13 @@ func readSubmission(getenv func(string) string) (submission, error) {
 	if len(s.release) > maxRelease {
 		problems = append(problems, fmt.Errorf("HOLDFAST_RELEASE has %d bytes, but the limit is %d", len(s.release), maxRelease))
 	}
-	flag := func(name string, unset bool) bool {
-		set, err := strconv.ParseBool(cmp.Or(getenv(name), strconv.FormatBool(unset)))
+	if text := getenv("HOLDFAST_FRESH"); text != "" {
+		fresh, err := strconv.ParseBool(text)
 		if err != nil {
-			problems = append(problems, fmt.Errorf("%s must be true or false, got %q", name, getenv(name)))
+			problems = append(problems, fmt.Errorf("HOLDFAST_FRESH must be true or false, got %q", text))
 		}
-		return set
+		s.fresh = fresh
 	}
-	s.fresh = flag("HOLDFAST_FRESH", false)
-	s.needsEmptyTargets = !flag("HOLDFAST_KEEP_OUTPUT", !s.fresh)
 	if text := getenv("HOLDFAST_REPLACES_GENERATION"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 32)
 		if err != nil || n == 0 {

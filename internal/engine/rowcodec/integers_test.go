@@ -7,9 +7,9 @@ import (
 )
 
 type counts struct {
-	A int8 `json:",omitempty"`
+	A int8
 	B []uint64
-	D time.Duration `json:",omitempty"`
+	D time.Duration
 }
 
 func TestDecode_OtherFormsOfIntegers(t *testing.T) {

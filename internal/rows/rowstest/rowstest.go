@@ -5,12 +5,10 @@ package rowstest
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -63,10 +61,7 @@ names = [column[0] for column in result.description]
 rowstest.show(dict(zip(names, row)) for row in result.fetchall())`, append([]string{query}, parameters...)...)
 }
 
-// goldenBytes matches the column of bytes in a golden row, up to the first character of its base64.
-var goldenBytes = regexp.MustCompile(`"data": "[^"]`)
-
-// Golden returns the columns and rows of clients/conformance/rows.json. Bytes are marked, as a client marks them for a sink.
+// Golden returns the columns and rows of clients/conformance/rows.json.
 func Golden(t testing.TB) (columns string, rows []string) {
 	text, err := os.ReadFile(inModule(t, "clients/conformance/rows.json"))
 	require.NoError(t, err)
@@ -79,9 +74,7 @@ func Golden(t testing.TB) (columns string, rows []string) {
 		columns += ", " + c.Name + " " + c.Type
 	}
 	for _, row := range golden.Rows {
-		rows = append(rows, goldenBytes.ReplaceAllStringFunc(string(row), func(start string) string {
-			return fmt.Sprintf(`%s\u%04x`, start[:len(start)-1], start[len(start)-1])
-		}))
+		rows = append(rows, string(row))
 	}
 	return columns[2:], rows
 }

@@ -2,7 +2,6 @@ package relational
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -33,7 +32,7 @@ func (p *fieldParser) parseTime(column *planv1.Column, field rows.Value) (value.
 	case column.Unit != "" && (!field.IsText() || textfile.LooksNumeric(string(field.Unquoted()))):
 		return p.parseCount(t, catalog.Units[column.Unit], field)
 	case field.IsText():
-		return p.parseSpelledTime(column.GetName(), t, field)
+		return p.parseSpelledTime(t, field)
 	case p.changes && t.Kind == planv1.Kind_KIND_DATE: // Debezium has only one unit for dates
 		return p.parseCount(t, catalog.Units["days"], field)
 	case p.changes:
@@ -44,7 +43,7 @@ func (p *fieldParser) parseTime(column *planv1.Column, field rows.Value) (value.
 }
 
 // parseSpelledTime reads a time as the formats do, or else as PostgreSQL does.
-func (p *fieldParser) parseSpelledTime(column string, t *planv1.Type, field rows.Value) (value.Value, error) {
+func (p *fieldParser) parseSpelledTime(t *planv1.Type, field rows.Value) (value.Value, error) {
 	if !p.formatsFirst {
 		if v, err := value.ParseJSON(p.session, t, field); err == nil {
 			return v, nil
@@ -57,8 +56,8 @@ func (p *fieldParser) parseSpelledTime(column string, t *planv1.Type, field rows
 	if err != nil {
 		return value.Value{}, err
 	}
-	iso, err := p.dates.ISO(string(bytes.TrimSpace(text)), temporalKinds[t.Kind], p.dates.Watched(column, &p.conventions))
-	if err = cmp.Or(p.conventions.DateOrder(column).Conflict(), err); err != nil {
+	iso, err := p.dates.ISO(string(bytes.TrimSpace(text)), temporalKinds[t.Kind], "")
+	if err != nil {
 		return value.Value{}, err
 	}
 	v, err := p.parseISO(t, rows.Quote(iso))
@@ -72,7 +71,7 @@ func (p *fieldParser) parseSpelledTime(column string, t *planv1.Type, field rows
 }
 
 func (p *fieldParser) parseISO(t *planv1.Type, field rows.Value) (_ value.Value, err error) {
-	as := rows.Type{Kind: temporalKinds[t.Kind], Precision: p.digits}
+	as := rows.Type{Kind: temporalKinds[t.Kind], Precision: 6}
 	if as.Kind == rows.Date {
 		as.Kind = rows.Timestamp
 	}
@@ -83,13 +82,12 @@ func (p *fieldParser) parseISO(t *planv1.Type, field rows.Value) (_ value.Value,
 }
 
 // parseTimes reads an array of dates or times, each as a single one would be read.
-func (p *fieldParser) parseTimes(column *planv1.Column, list rows.Value) (value.Value, error) {
-	t := column.GetType()
+func (p *fieldParser) parseTimes(t *planv1.Type, list rows.Value) (value.Value, error) {
 	texts, err := value.ParseJSON(p.session, value.ArrayOf(value.TypeOf(planv1.Kind_KIND_TEXT)), list)
 	if err != nil {
 		return texts, err
 	}
-	element := &planv1.Column{Name: column.GetName(), Type: value.ElementOf(t)}
+	element := &planv1.Column{Type: value.ElementOf(t)}
 	if p.changes && element.Type.Kind == planv1.Kind_KIND_DATE {
 		element.Unit = "days"
 	}

@@ -179,7 +179,6 @@ func (c *Chain) Snapshot() map[int][]byte {
 			}
 		}
 	}
-	c.snapshotMismatches(all)
 	return all
 }
 

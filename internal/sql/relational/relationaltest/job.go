@@ -78,7 +78,6 @@ func (o Options) Plan(p *planv1.Plan) *planv1.Plan {
 	if o.Bulk {
 		relational.AddBulkLayouts(p)
 		relational.AddSummaries(p)
-		relational.StoreMismatches(p)
 	}
 	return p
 }

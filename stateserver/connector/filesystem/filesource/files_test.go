@@ -17,12 +17,6 @@ import (
 
 // readAll returns the rows of a bounded source, and the error that ends it early.
 func (r *rig) readAll(s *fileSource) (string, error) {
-	once := *r
-	return once.run(s)
-}
-
-// `run` is like readAll, but keeps the state of a source that has ended.
-func (r *rig) run(s *fileSource) (string, error) {
 	opened, err := s.Open(r.t.Context(), r.options)
 	require.NoError(r.t, err)
 	defer opened.Close()
@@ -39,7 +33,7 @@ func (r *rig) run(s *fileSource) (string, error) {
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		r.options.State, err = opened.(*reader).State(), nil
+		err = nil
 	}
 	return strings.Join(all, " "), err
 }

@@ -2,8 +2,13 @@ package io.holdfast.state;
 
 import io.holdfast.simple.v1.State;
 import java.time.Duration;
+import java.util.function.UnaryOperator;
 
-/** Says how long the values of a state live, by the clock of the nodes. It is its own builder, which the setters modify. */
+/**
+ * Says how long the values of a state live, by the clock of the nodes. The setters return copies. However, as in Flink, the
+ * setters modify the builder in place if the variable has the type {@code StateTtlConfig.Builder}, or if the job uses Flink's
+ * semantics.
+ */
 public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuilder {
     /** Says which accesses restart the time to live of a value. */
     public enum UpdateType { OnCreateAndWrite, OnReadAndWrite }
@@ -15,8 +20,8 @@ public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuild
         super(ttl);
     }
 
-    StateTtlConfig(State declaration) {
-        super(declaration);
+    StateTtlConfig(State declaration, State.Builder asInFlink) {
+        super(declaration, asInFlink);
     }
 
     /** Returns a builder with the defaults: writing a value restarts its time to live, and an expired value is never returned. */
@@ -25,17 +30,21 @@ public final class StateTtlConfig extends TtlBuilder.Builder implements TtlBuild
     }
 
     public StateTtlConfig setUpdateType(UpdateType type) {
-        super.setUpdateType(type);
-        return this;
+        return with(state -> state.setTtlRefreshOnRead(type == UpdateType.OnReadAndWrite));
     }
 
     public StateTtlConfig setStateVisibility(StateVisibility visibility) {
-        super.setStateVisibility(visibility);
-        return this;
+        return with(state -> state.setTtlReturnExpired(visibility != StateVisibility.NeverReturnExpired));
     }
 
     @Override
     public StateTtlConfig build() {
         return super.build();
+    }
+
+    private StateTtlConfig with(UnaryOperator<State.Builder> change) {
+        synchronized (asInFlink) {
+            return new StateTtlConfig(change.apply(declaration.toBuilder()).build(), change.apply(asInFlink));
+        }
     }
 }

@@ -53,5 +53,4 @@ public interface CallOrBuilder extends
       java.lang.String key);
   boolean getMayPostpone();
   int getNextInstance();
-  int getUndoneCalls();
 }

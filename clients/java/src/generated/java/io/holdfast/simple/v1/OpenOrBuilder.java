@@ -38,5 +38,4 @@ public interface OpenOrBuilder extends
   java.lang.String getDefaults();
   com.google.protobuf.ByteString
       getDefaultsBytes();
-  boolean getSortsKeys();
 }

@@ -69,5 +69,4 @@ java.lang.String defaultValue);
   boolean getWithdrawals();
   boolean getHolds();
   boolean getTakesDefaults();
-  boolean getSortsKeys();
 }
