@@ -50,12 +50,14 @@ type RestoredTime struct {
 	// ClosesAtEnd is set if the chain has a window or a join that cannot be kept for a later run. KeepsAtEnd is set if the job has
 	// a window or a join that can be kept.
 	ClosesAtEnd, KeepsAtEnd bool
+	// EndsInUpserts is like KeepsAtEnd, but ignores the joins that are kept whatever their consumers.
+	EndsInUpserts bool
 	// KeepsJoins is set if the job's interval joins and as-of joins are kept even in a chain that closes. HoldsAtEnds is set if a
 	// stream that has ended holds the chain's data time (rule U10).
 	KeepsJoins, HoldsAtEnds bool
 	// Joins has the definitions of the chain's joins without windows, by uid. The caller must not change them.
 	Joins map[string]*holdfastv1.OperatorDefinition
-	// Overwriting lists the chain's windows whose partial results would replace an earlier run's rows, unless the user has accepted that.
+	// Overwriting lists the chain's windows whose partial results would replace or contradict an earlier run's rows, unless the user has accepted that.
 	Overwriting []string
 	// JumpedTo is the time to which the watermark of the chain's own operators had jumped (rule T10).
 	JumpedTo int64
@@ -82,11 +84,12 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out.Lists = traits.OfSource(sourceOf(j, v)).GetLists()
 	out.ListingInterval = listingInterval(sourceOf(j, v))
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
+	out.EndsInUpserts = out.KeepsAtEnd
 	flow := resultflow.Of(j.Spec)
 	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return TimersFollowClock(o, flow[o.Uid]) })
 	out.JumpedTo = restoredJump(ref)
 	if !j.ReopeningAccepted {
-		out.Overwriting = overwritingWindows(flow, v.Chain)
+		out.Overwriting = overwritingWindows(j.Spec, flow, v.Chain)
 	}
 	out.OutputLags = followsSQL(j.Spec, v.Chain)
 	out.Awaited = AwaitedOperators(j.Spec)[v.OperatorUid] != nil

@@ -8,6 +8,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/feature"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/resultflow"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 // This file refuses to continue a job whose results would differ from those of a single run (rules U11 and U12).
@@ -18,12 +19,17 @@ const reopenedKey = "reopened"
 // Reopened returns the error that suspends a job before a reopened window overwrites its row. `why` describes the record.
 func Reopened(why string) *holdfastv1.Error {
 	return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE,
-		why+". To let partial results overwrite the earlier rows instead, run `holdfast resume --accept-gap`", reopenedKey, "true")
+		why+". To write partial results instead, run `holdfast resume --accept-gap`", reopenedKey, "true")
 }
 
-// overwritingWindows returns the event-time windows of a chain whose results replace rows of an upsert sink.
-func overwritingWindows(flow map[string]*resultflow.Operator, chain []string) []string {
-	return slices.DeleteFunc(slices.Clone(chain), func(uid string) bool { return !flow[uid].HasEventWindows() || !flow[uid].ReachesUpserts })
+// overwritingWindows returns the event-time windows of a chain whose results replace rows of an upsert sink. In a job that reads files to
+// their end and has a sink, it returns all of them, because a second result for a window would contradict the first.
+func overwritingWindows(s *holdfastv1.JobSpec, flow map[string]*resultflow.Operator, chain []string) []string {
+	readsFiles := func(o *holdfastv1.Operator) bool {
+		return traits.OfSource(o.Source).GetLists() && traits.Ends(o.Source)
+	}
+	all := slices.ContainsFunc(s.Operators, readsFiles) && slices.ContainsFunc(s.Operators, func(o *holdfastv1.Operator) bool { return o.Sink != nil })
+	return slices.DeleteFunc(slices.Clone(chain), func(uid string) bool { return !flow[uid].HasEventWindows() || !all && !flow[uid].ReachesUpserts })
 }
 
 // checkDrain refuses to drain a job that does not run, since only its workers can fire its windows and timers.

@@ -77,6 +77,8 @@ type LostState struct {
 	EndedMs int64
 	// Evicted is set if the state was deleted early, to make room for that of other jobs.
 	Evicted bool
+	// Aborted is set if the job was cancelled or has failed, and had any state or position.
+	Aborted bool
 	// Savepoint is the path of the savepoint with which the job was stopped, or "".
 	Savepoint string
 }
@@ -84,10 +86,16 @@ type LostState struct {
 // LostStateOf describes the last job with the given name. It returns the zero value unless that job has ended and its state is gone.
 func (view *View) LostStateOf(name string) LostState {
 	if j := view.lastOf(name); j != nil && !j.StateKept {
-		return LostState{JobID: j.JobId, SubmissionID: j.SubmissionId, EndedMs: j.EndedMs, Evicted: j.StateEvicted, Savepoint: stoppedWith(j)}
+		return LostState{
+			JobID: j.JobId, SubmissionID: j.SubmissionId, EndedMs: j.EndedMs, Evicted: j.StateEvicted, Savepoint: stoppedWith(j),
+			Aborted: j.Status != holdfastv1.JobStatus_JOB_STATUS_FINISHED && !leftNothing(j),
+		}
 	}
 	n := view.endedNames.byName[name]
-	return LostState{JobID: n.GetJobId(), SubmissionID: n.GetSubmissionId(), Evicted: n.GetStateEvicted(), Savepoint: n.GetSavepointPath()}
+	return LostState{
+		JobID: n.GetJobId(), SubmissionID: n.GetSubmissionId(), Evicted: n.GetStateEvicted(), Savepoint: n.GetSavepointPath(),
+		Aborted: n != nil && n.Status != holdfastv1.JobStatus_JOB_STATUS_FINISHED && !n.LeftNothing,
+	}
 }
 
 // leftNothing reports whether a job ended before it had any state or position.

@@ -41,6 +41,11 @@ var suspensions = []suspension{
 		[]string{remedies + "TestRemedy_UnreadableInput", remedies + "TestRemedy_UnreadableInputAfterACheckpoint", remedies + "TestRemedy_KeyTooLarge"},
 	},
 	{
+		"timestamps look like seconds",
+		[]string{"stateserver/stream/seconds.go refusesSeconds"},
+		[]string{"integration/results_test.go TestResults_TimesInSecondsSuspendTheJob"},
+	},
+	{
 		"one record ends every attempt",
 		[]string{"coordinator/subtask.go applyLose", "coordinator/subtask.go applyFail", "coordinator/region.go applyLoseOfRegion"},
 		[]string{"coordinator/job_suspension_test.go TestRemedy_RecordEndsAttempts"},

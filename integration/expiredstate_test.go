@@ -34,6 +34,23 @@ func TestExpiredState_ARunAfterAStopNamesTheSavepoint(t *testing.T) {
 	}
 }
 
+func TestExpiredState_ACancelledJobDoesNotStartOver(t *testing.T) {
+	c := harness.InProcess(t, harness.Options{Size: 1, Tune: withNodeDirectory, KeepState: time.Millisecond})
+	f := harness.StartFlusher(c, harness.FlusherConfig{Job: "sums", StateBackend: "rocksdb", CheckpointMs: 100})
+	c.WaitCheckpoint(f.JobID, 0)
+	require.NoError(t, c.Cancel(f.JobID))
+	spec := c.WaitStatus(f.JobID, holdfastv1.JobStatus_JOB_STATUS_CANCELED).GetSpec()
+	c.Until("the state to expire", func() error {
+		if _, err := c.Submit(spec, ""); err == nil || !strings.Contains(err.Error(), "not there any more") {
+			return errors.Join(errors.New("it is kept"), err)
+		}
+		return nil
+	})
+	if _, err := c.Submit(spec, "again"); err == nil || !strings.Contains(err.Error(), "--fresh") {
+		t.Fatalf("a new run gets %v, want a refusal that names --fresh", err)
+	}
+}
+
 func TestExpiredState_AnEvictedJobDoesNotStartOver(t *testing.T) {
 	c := harness.InProcess(t, harness.Options{Size: 1, Tune: withNodeDirectory, KeepState: time.Hour})
 	f := harness.StartFlusher(c, harness.FlusherConfig{Job: "sums", StateBackend: "rocksdb", CheckpointMs: 100})

@@ -40,7 +40,8 @@ func (p *timed) deploy(parallelism int, build version) (stop func() error, ended
 	env.SetParallelism(parallelism)
 	source := kafka.NewSource("times", kafka.Properties{"bootstrap.servers": p.servers, "partition.discovery.interval.ms": "3600000"}).WithStartingOffsets(kafka.Earliest())
 	times := holdfast.FromSource(env, "times", source, func(r holdfast.Record) (int64, error) { return strconv.ParseInt(string(r.Value), 10, 64) })
-	times = holdfast.AssignTimestampsAndWatermarks(times, p.strategy.WithTimestampAssigner(func(at, _ int64) int64 { return at }))
+	unit := max(p.unitMs, 1)
+	times = holdfast.AssignTimestampsAndWatermarks(times, p.strategy.WithTimestampAssigner(func(at, _ int64) int64 { return at * unit }))
 	build(env, holdfast.KeyBy(times, func(int64) string { return "all" }))
 	if p.job == "" {
 		p.job = harness.RandomName("results")
@@ -410,6 +411,24 @@ func TestResults_TimesInTheWrongUnitAreNamed(t *testing.T) {
 	if !strings.Contains(notices["timestamps-ahead"], "microseconds") || !strings.Contains(notices["timestamps-in-seconds"], "offset 0") {
 		t.Errorf("the notices are %q", notices)
 	}
+}
+
+func TestResults_TimesInSecondsSuspendTheJob(t *testing.T) {
+	p, now := newTimed(t, 1, strategy()), time.Now().Unix()
+	p.send(0, now-7200, now-3600, now)
+	stop, _ := p.deploy(1, p.counts(seconds, 0))
+	p.c.WaitJob(p.job, "a suspension that names the unit", func(d *holdfastv1.JobDescription) error {
+		if text := d.GetSummary().String(); d.GetSummary().GetStatus() != holdfastv1.JobStatus_JOB_STATUS_SUSPENDED || !strings.Contains(d.String(), "multiply them by 1000") {
+			return fmt.Errorf("the job is %s", text)
+		}
+		return nil
+	})
+	p.expect()
+
+	t.Log("stopped:", stop())
+	p.unitMs = 1000
+	p.deploy(1, p.counts(seconds, 0))
+	p.expect(fmt.Sprintf("%d000:1", now-7200), fmt.Sprintf("%d000:1", now-3600))
 }
 
 // keptTotal sums the times in a state of the type T, whose only field `of` returns.

@@ -37,8 +37,10 @@ type timed struct {
 	strategy holdfast.WatermarkStrategy[int64]
 	// slow is how long the program takes for each record before it is counted.
 	slow time.Duration
-	job  string
-	out  *lines
+	// unitMs is what `deploy` multiplies the times by, unless it is 0.
+	unitMs int64
+	job    string
+	out    *lines
 }
 
 func newTimed(t *testing.T, partitions int32, strategy holdfast.WatermarkStrategy[int64]) *timed {

@@ -5,6 +5,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/coordinator"
+	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -34,6 +35,10 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 	}
 	spec.Owner.ClusterID, spec.Owner.JobName = s.node.ClusterID(), job
 	spec.Joins = func(jobID string) connector.Joins { return s.joinsOf(jobID, spec.Owner) }
+	spec.SinkKeys = func(jobID string) map[string][]string {
+		return jobspec.SinkKeys(s.specOf(jobID), spec.Owner.OperatorUID)
+	}
+	spec.IsFiltered = func(jobID string) bool { return jobspec.IsFiltered(s.specOf(jobID), spec.Owner.OperatorUID) }
 	spec.QuietRange = upstream.QuietRangeOf(s.node, spec.Owner)
 	return table.OpenSource(ctx, spec, func() (migrated map[string]string) {
 		s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
@@ -41,6 +46,12 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 		})
 		return migrated
 	})
+}
+
+// specOf returns the specification of a job, or nil.
+func (s *Server) specOf(jobID string) (spec *holdfastv1.JobSpec) {
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { spec = view.Describe(jobID).GetSpec() })
+	return spec
 }
 
 // joinsOf returns the part of a source in the table joins of its job.

@@ -73,7 +73,7 @@ func deliver[T any](ctx context.Context, m *simplev1.DeliverResponse, write func
 	records := m.GetRecords()
 	b := Committed[T]{ID: m.GetId(), Sink: m.GetSink(), Position: m.GetPosition(), Timestamps: records.GetTimestamps(), offsets: records.GetOffsets()}
 	for i, row := range slot.Cells(records.GetValues(), int(records.GetCount())) {
-		v, err := rowcodec.Decode[T](row)
+		v, err := rowcodec.DecodePartial[T](row)
 		if err != nil {
 			return nil, fmt.Errorf("decode the value %s: %w", b.ValueID(i), err)
 		}

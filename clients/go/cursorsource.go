@@ -32,7 +32,7 @@ type CursorSource[T any] struct {
 type Page[T any] struct {
 	Values []T
 	// Cursor is the position at which the next read continues. Its maximum size is 2 KiB. An empty Cursor leaves the position
-	// unchanged.
+	// unchanged. A page with values needs a new Cursor or End; otherwise the job is suspended.
 	Cursor string
 	// End reports that the split has no more values. The split is never read again.
 	End bool
@@ -94,6 +94,10 @@ func (p *pages[T]) splits(ctx context.Context) ([]string, error) {
 // Read implements cursorsource.Pages.
 func (p *pages[T]) Read(ctx context.Context, split string, cursor []byte, limit int, add func([]byte, int64)) (cursorsource.Page, error) {
 	page, err := p.CursorSource.Read(ctx, split, string(cursor), limit)
+	if err == nil && len(page.Values) > 0 && !page.End && (page.Cursor == "" || page.Cursor == string(cursor)) {
+		err = &source.UnreadableError{Reason: "the page has values but no new cursor, so it would be read again for ever; " +
+			"return the cursor after these values, or set End on the last page"}
+	}
 	codec, value := p.codecs.Get().(*edgecodec.Codec[T]), []byte{}
 	defer p.codecs.Put(codec)
 	for i := 0; i < len(page.Values) && err == nil; i++ {

@@ -67,13 +67,27 @@ func TestExactlyOnce_ChangesOnlyDefaults(t *testing.T) {
 
 func TestExactlyOnce_FromTheConfigurationAndForDeadLetters(t *testing.T) {
 	t.Setenv("HOLDFAST_PIPELINE_EXACTLY_ONCE", "true")
-	for want, action := range map[holdfastv1.DeliveryGuarantee]RecordErrorAction{
-		holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE:  DeadLetter(kafka.NewSink("failed", nowhere)),
-		holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE: DeadLetterTopic("failed"),
-	} {
+	const want = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
+	for _, action := range []RecordErrorAction{DeadLetter(kafka.NewSink("failed", nowhere)), DeadLetterTopic("failed")} {
 		_, operators := copyingJob(t, kafka.NewSource("in", nowhere), kafka.NewSink("out", nowhere), func(e *StreamExecutionEnvironment) { e.OnRecordError(action) })
 		if got := operators["in-dead-letters"].GetSink().GetDeliveryGuarantee(); got != want {
 			t.Errorf("dead letters have %s, want %s", got, want)
+		}
+	}
+}
+
+func TestDeadLetterTopic_HasTheGuaranteeOfTheSinks(t *testing.T) {
+	for guarantee, want := range map[sink.DeliveryGuarantee]holdfastv1.DeliveryGuarantee{
+		sink.ExactlyOnce: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE,
+		sink.AtLeastOnce: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE,
+	} {
+		to := kafka.NewSink("out", nowhere).WithDeliveryGuarantee(guarantee)
+		_, operators := copyingJob(t, kafka.NewSource("in", nowhere), to, func(e *StreamExecutionEnvironment) {
+			e.EnableCheckpointing(time.Second)
+			e.OnRecordError(DeadLetterTopic("failed"))
+		})
+		if got := operators["in-dead-letters"].GetSink().GetDeliveryGuarantee(); got != want {
+			t.Errorf("beside a sink with %s, dead letters have %s, want %s", guarantee, got, want)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func noteOf(offset int64) (added, stored note) {
 	stored = added
 	switch offset % 41 {
 	case 3:
-		added.Text, stored.Text = "\xff", "\uFFFD"
+		added.Text, stored.Text = "\uFFFD", "\uFFFD"
 	case 17:
 		added.Marks, stored.Marks = []int64{offset}, []int64{offset}
 	}

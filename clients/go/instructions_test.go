@@ -108,9 +108,9 @@ func TestInstructions_EncodeStruct(t *testing.T) {
 		URL            string
 		Tags           []string
 	}
-	plain, err := statecodec.New[bid]()
+	plain, err := statecodec.Versioned[bid](0, nil)
 	require.NoError(t, err)
-	state := statecodec.Watch(statecodec.Cached(plain, true), func(lost string) { t.Error(lost) })
+	state := statecodec.Cached(plain, true)
 	edge, err := edgecodec.New[bid]()
 	require.NoError(t, err)
 	value, room := bid{Auction: 1000, Price: 123456, URL: "https://shop.example/abcdefghijklmno"}, make([]byte, 0, 256)
@@ -122,7 +122,7 @@ func TestInstructions_EncodeStruct(t *testing.T) {
 			}
 		}
 	}
-	encode(1000) // the first values are decoded again as a check
+	encode(1) // it fills the cache
 	instructions.Check(t, fewRecords, func(m *instructions.Meter) {
 		for m.More() {
 			m.Begin()

@@ -15,7 +15,8 @@ import (
 //
 // JSON is several times faster than json.Unmarshal. Struct tags and UnmarshalJSON methods apply as usual, but names, numbers and nulls
 // are read as in a file (docs/reference/formats.md): "amountCents" fills the field "amount_cents", and "4" or 4.0 an integer. A number
-// without a declared type is a float64, but an integer beyond 2^53 is a json.Number. For a tombstone, JSON returns [ErrTombstone].
+// without a declared type is a float64, but an integer beyond 2^53 is a json.Number. A number that is null or absent is an error, unless
+// its field is a pointer, or has the option omitempty or omitzero. For a tombstone, JSON returns [ErrTombstone].
 func JSON[T any](r Record) (v T, err error) {
 	if isTombstone[T](r.Value) {
 		return v, ErrTombstone
@@ -25,7 +26,8 @@ func JSON[T any](r Record) (v T, err error) {
 }
 
 // ErrTombstone is the result of [JSON] and [FromRow] for a record without a value. A source leaves out a record if its [Deserializer]
-// returns this error. To act on deletions, check for it in a deserializer of your own.
+// returns this error. If the source feeds the table of a join or a sink with a key, the record fails instead, unless [AsEvents] is in
+// between. To act on deletions, check for this error in a deserializer of your own.
 var ErrTombstone = chain.ErrTombstone
 
 // isTombstone reports whether a record has no value. Some producers write null instead, which would become an empty struct.

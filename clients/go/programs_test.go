@@ -154,6 +154,25 @@ func TestPrograms_TableWithTombstones(t *testing.T) {
 	}
 }
 
+func TestPrograms_ATombstoneFailsIfItsRowWouldStay(t *testing.T) {
+	type row struct{ Product string }
+	for asEvents, letters := range map[bool]int{false: 1, true: 0} {
+		v := runProgram(t, log{keyed("tea", `{"product":"tea"}`), {Key: []byte("tea")}}, func(env *holdfast.StreamExecutionEnvironment, src source.Source) {
+			env.OnRecordError(holdfast.DeadLetter(publishedSink{[]string{"broken"}}))
+			rows := holdfast.FromSource(env, "products", src, holdfast.JSON[row])
+			if asEvents {
+				rows = holdfast.AsEvents(rows, "events")
+			}
+			product := func(r row) string { return r.Product }
+			join := holdfast.InnerJoin(func(_, found row) (row, error) { return found, nil })
+			holdfast.TableJoin(holdfast.KeyBy(rows, product), holdfast.RowsAsTable(rows, "table", product), "join", join).PrintTo(io.Discard)
+		})
+		if got := texts(v, "products-dead-letters"); len(got) != letters {
+			t.Errorf("as events: %t; got the dead letters %q, want %d", asEvents, got, letters)
+		}
+	}
+}
+
 // best keeps the three highest scores of a game, and puts them out when they change.
 type best struct {
 	scores *holdfast.MapState[string, int]

@@ -55,6 +55,12 @@ func TestReading_FollowsTheTable(t *testing.T) {
 	}
 }
 
+func TestReading_TellsFieldsApart(t *testing.T) {
+	for _, s := range rowstest.ReadingTable(t).Series {
+		s.Check(t, func(record []byte) string { return resultOf(t, JSON[readSale[bool]], record) })
+	}
+}
+
 func TestReading_MatchesNamesAfterTheFirstRecords(t *testing.T) {
 	type flat struct {
 		AmountCents int64 `json:"amount_cents"`

@@ -46,8 +46,8 @@ func Skip() RecordErrorAction { return RecordErrorAction{chain.Skip()} }
 // DeadLetter is like [Skip], but also writes the original record to a sink, with headers that say where and why the record failed.
 func DeadLetter(to sink.Sink) RecordErrorAction { return RecordErrorAction{chain.DeadLetter(to, "")} }
 
-// DeadLetterTopic is like [DeadLetter], with a topic on the source's Kafka cluster as the sink. If the job has checkpoints, dead
-// letters are written at least once.
+// DeadLetterTopic is like [DeadLetter], with a topic on the source's Kafka cluster as the sink. Dead letters have the job's
+// guarantee: they are written exactly once if the job or one of its sinks is exactly-once, and otherwise at least once if it has checkpoints.
 func DeadLetterTopic(topic string) RecordErrorAction {
 	return RecordErrorAction{chain.DeadLetter(nil, topic)}
 }

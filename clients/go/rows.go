@@ -87,7 +87,7 @@ type Change[T any] struct {
 	// Key holds the row's key columns, encoded as a row.
 	Key json.RawMessage `json:"key"`
 	// Before may be nil or contain only the key. After is nil for a deletion.
-	Before *T `json:"before"`
+	Before *T `json:"before" row:"partial"`
 	After  *T `json:"after"`
 	// Time is when the database made the change. It is zero if that is unknown.
 	Time time.Time `json:"time,omitzero"`
@@ -107,7 +107,7 @@ func ChangesAsTable[K Key, T any](changes *DataStream[Change[T]], uid string, ke
 	table := Map(changes, uid, MapFunc[Change[T], TableRow[K, T]](func(c Change[T]) (update TableRow[K, T], err error) {
 		row := cmp.Or(c.After, c.Before)
 		if row == nil {
-			if row, err = rowcodec.Decode[*T](c.Key); err != nil || row == nil {
+			if row, err = rowcodec.DecodePartial[*T](c.Key); err != nil || row == nil {
 				return update, errors.Join(fmt.Errorf("a change of the kind %q has neither a row nor a usable key", c.Op), err)
 			}
 		}

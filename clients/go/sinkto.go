@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/provisional"
 )
 
@@ -33,5 +34,8 @@ func SimpleStringSerializer(value string, r *sink.Record) error {
 // If the job uses event time, a record gets the timestamp of the value that it was serialized from, unless the serializer sets one.
 // A Kafka record whose timestamp is negative or more than 50 minutes in the future gets the current time instead.
 func SinkTo[T any](s *DataStream[T], uid string, sk sink.Sink, serialize Serializer[T]) {
+	if _, isChange := any(new(T)).(rowChange); isChange && serialize != nil {
+		serialize = checkingKeys(chain.KeyOf(sk), serialize)
+	}
 	provisional.SinkTo(s.stream, uid, sk, serialize)
 }

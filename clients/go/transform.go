@@ -5,7 +5,7 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ofKind returns the output of a function of the given kind. The cluster warns of kinds that do not follow updates and deletes.
+// ofKind returns the output of a function of the given kind. The cluster refuses kinds that do not follow updates and deletes.
 func ofKind[T any](kind holdfastv1.FunctionKind, s *chain.Stream[T]) *DataStream[T] {
 	s.Out().Functions = []holdfastv1.FunctionKind{kind}
 	return &DataStream[T]{s}
@@ -33,19 +33,38 @@ func mapping[IN, OUT any](fn MapFunction[IN, OUT], out chain.Emitter[OUT], here 
 }
 
 // Filter keeps the values for which fn returns true. See [Map] for how functions are run.
+//
+// Of a stream of [Change] values, Filter keeps the matching rows. Deletes pass without a call. If fn rejects an update, and also rejects
+// the new row as an insert, the update becomes a delete. That does not hold after [AsEvents], or if fn has keyed state.
 func Filter[T any](s Stream[T], uid string, fn FilterFunction[T]) *DataStream[T] {
+	ofRows := false
 	kept := chain.Transform(functionInput(s.input(), uid), uid, "Filter", fn, func(fn FilterFunction[T], out chain.Emitter[T], here chain.Place) func(T) error {
-		return func(v T) error {
-			here.Enter()
-			keep, err := fn.Filter(v)
-			if err != nil || !keep {
-				return err
-			}
-			return out(v)
+		if ofRows {
+			return filteringRows(fn, out, here)
 		}
+		return filtering(fn, out, here)
 	})
 	kept.Node.Single = true
+	if _, isChange := any(new(T)).(rowChange); isChange && !kept.Node.TakesEvents() && kept.Node.Plan != nil {
+		plan := kept.Node.Plan
+		kept.Node.Plan = func(op *chain.Operator) error {
+			err := plan(op)
+			ofRows = len(op.States) == 0
+			return err
+		}
+	}
 	return ofKind(holdfastv1.FunctionKind_FUNCTION_KIND_FILTER, kept)
+}
+
+func filtering[T any](fn FilterFunction[T], out chain.Emitter[T], here chain.Place) func(T) error {
+	return func(v T) error {
+		here.Enter()
+		keep, err := fn.Filter(v)
+		if err != nil || !keep {
+			return err
+		}
+		return out(v)
+	}
 }
 
 // FlatMap applies fn to each value; fn emits any number of results. See [Map] for how functions are run.

@@ -66,6 +66,7 @@ func python(t *testing.T, env []string, directory string) {
 				t.Fatal(err)
 			}
 			env := append(slices.Clone(env), "PYTHONPATH="+path, "PYTHONDONTWRITEBYTECODE=1", "HOLDFAST_SUBMISSION_ID="+filepath.Base(client), "HOLDFAST_FRESH=true")
+			env = append(env, "HOLDFAST_KEEP_OUTPUT=true")
 			interpreter := filepath.Join(check.Root(), "build", "venv-python", "bin", "python")
 			compare(t, "python.txt", check.Run(t, env, interpreter, "python/program.py", brokers, directory))
 		})

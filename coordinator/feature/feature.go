@@ -112,4 +112,6 @@ const (
 	EndedRollbacks Feature = 14 // a SQL job whose views have changed does not keep the state that it has taken over
 
 	MigratedJobs Feature = 15 // jobs have no editions: the properties that those stood for are written out
+
+	StoredMismatches Feature = 15 // a SQL job's source remembers that the key of a record has differed from its primary key
 )

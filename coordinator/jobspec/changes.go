@@ -2,6 +2,7 @@ package jobspec
 
 import (
 	"fmt"
+	"slices"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -24,13 +25,13 @@ func checkChanges(s *holdfastv1.JobSpec) *holdfastv1.Error {
 		for _, in := range o.Inputs {
 			origin, field := origins[in.OperatorUid], fmt.Sprintf("operators[%q].inputs", o.Uid)
 			switch kind := o.Definition.GetKind(); {
-			case origin == "":
+			case origin == "" || hasEvents(in):
 			case in.Partitioning == holdfastv1.Partitioning_PARTITIONING_REBALANCE && (o.Parallelism > 1 || o.AutoParallelism):
 				return invalid(field, fmt.Sprintf("the changes of source %q would be dealt out to the subtasks of operator %q, so that an older change of a row could "+
 					"overwrite a newer one; key the changes by the row's key, or give that operator the parallelism of its input", origin, o.Uid))
 			case o.Definition.GetWindows() != nil || kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN:
 				return invalid(field, fmt.Sprintf("operator %q is %s, which would count the updates and deletes of source %q as new records; let the source emit "+
-					"only inserts (the property emit=inserts), or apply the changes in a function with keyed state", o.Uid, kindNames[kind], origin))
+					"only inserts (the property emit=inserts), or apply the changes in a function with keyed state%s", o.Uid, kindNames[kind], origin, orEvents))
 			case !in.Table && !appliesChanges(o):
 				origins[o.Uid] = origin
 			}
@@ -42,4 +43,9 @@ func checkChanges(s *holdfastv1.JobSpec) *holdfastv1.Error {
 // appliesChanges reports whether an operator is a function with keyed state.
 func appliesChanges(o *holdfastv1.Operator) bool {
 	return len(o.States) > 0 && o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_UNSPECIFIED
+}
+
+// hasEvents reports whether the program has just declared that the records of an input are events.
+func hasEvents(in *holdfastv1.OperatorInput) bool {
+	return slices.Contains(in.Functions, holdfastv1.FunctionKind_FUNCTION_KIND_EVENTS)
 }

@@ -29,11 +29,14 @@ func TestChanges_ReachNoWindowAndKeepTheirOrder(t *testing.T) {
 	rebalanced := func(parallelism uint32) *operator {
 		return step(holdfastv1.Partitioning_PARTITIONING_REBALANCE, parallelism, nil, 0)
 	}
+	ofEvents := window()
+	ofEvents.Inputs[0].Functions = []holdfastv1.FunctionKind{holdfastv1.FunctionKind_FUNCTION_KIND_EVENTS}
 	for name, c := range map[string]struct {
 		steps []*operator
 		want  string
 	}{
 		"a window after a map":         {[]*operator{keyed(0, 0), window()}, counted},
+		"a window of events":           {[]*operator{keyed(0, 0), ofEvents}, ""},
 		"an interval join":             {[]*operator{keyed(holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN, 1)}, counted},
 		"a window after keyed state":   {[]*operator{keyed(0, 1), window()}, ""},
 		"the table of a join":          {[]*operator{join(true), window()}, ""},

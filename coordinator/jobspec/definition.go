@@ -96,7 +96,7 @@ func definitionChange(was, now *holdfastv1.OperatorDefinition) string {
 		return fmt.Sprintf("was %s, and is now another function or was built with an older client", kindNames[was.Kind])
 	case was.Kind != now.Kind:
 		return fmt.Sprintf("was %s and is now %s", kindNames[was.Kind], kindNames[now.Kind])
-	case !proto.Equal(was.Windows, now.Windows):
+	case !proto.Equal(withoutUTC(was.Windows), withoutUTC(now.Windows)):
 		return fmt.Sprintf("had %s and now has %s", describeWindows(was.Windows), describeWindows(now.Windows))
 	case was.Kind == holdfastv1.OperatorKind_OPERATOR_KIND_INTERVAL_JOIN && !was.LeftOuter && now.LeftOuter:
 		return "was an inner join, which does not remember the values without a match, and is now a left join"
@@ -104,6 +104,15 @@ func definitionChange(was, now *holdfastv1.OperatorDefinition) string {
 		return "was a left join, which does not remember the right values without a match, and is now a full outer join"
 	}
 	return aggregateChange(was.Aggregates, now.Aggregates)
+}
+
+// withoutUTC returns windows, which may be nil, without the zone Etc/UTC, which only confirms the default.
+func withoutUTC(w *holdfastv1.WindowDefinition) *holdfastv1.WindowDefinition {
+	if w.GetTimeZone() == "Etc/UTC" {
+		w = proto.CloneOf(w)
+		w.TimeZone = ""
+	}
+	return w
 }
 
 // wrappingChange describes a state whose values the two versions store in different ways, or returns "".

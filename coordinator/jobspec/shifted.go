@@ -10,9 +10,9 @@ import (
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
-// ShiftedDays returns a warning for each operator whose windows are days or months of another time zone than the one in which their
-// input's local times are read. A date, which counts as midnight, would then fall into the day before.
-func ShiftedDays(s *holdfastv1.JobSpec) (warnings []string) {
+// CheckDays returns an error if windows of days or months name no time zone, while their input's local times are read in another zone
+// than UTC. A date, which counts as midnight, would then fall into the day before.
+func CheckDays(s *holdfastv1.JobSpec) error {
 	zones := map[string]string{}
 	for _, o := range s.Operators {
 		zone := ""
@@ -25,16 +25,15 @@ func ShiftedDays(s *holdfastv1.JobSpec) (warnings []string) {
 			}
 		}
 		if w := o.GetDefinition().GetWindows(); hasWholeDays(w) {
-			own := cmp.Or(w.TimeZone, "UTC")
-			if zone != "" && strings.TrimPrefix(zone, "Etc/") != strings.TrimPrefix(own, "Etc/") {
-				warnings = append(warnings, fmt.Sprintf("the windows of %q begin at midnight in %s, but the days of their input begin at midnight in %s, "+
-					"so a record can count for another day than its own. Unless you want that, give both the same time zone", o.Uid, own, zone))
+			if w.TimeZone == "" && !slices.Contains([]string{"", "UTC", "GMT"}, strings.TrimPrefix(zone, "Etc/")) {
+				return fmt.Errorf("the days of the input of %q begin at midnight in %s, but its windows begin at midnight in UTC, so a record would "+
+					"count for another day than its own. Give the windows the time zone %[2]s, or Etc/UTC if you want the days of UTC", o.Uid, zone)
 			}
-			zone = own
+			zone = w.TimeZone
 		}
 		zones[o.Uid] = zone
 	}
-	return warnings
+	return nil
 }
 
 // hasWholeDays reports whether w, which may be nil, describes windows of event time that begin and end at midnight.

@@ -21,22 +21,23 @@ func TestShiftedResults_OnlyOfALeftIntervalJoinBeforeAWindow(t *testing.T) {
 	}
 }
 
-func TestShiftedDays_OnlyIfTheZonesOfDaysDiffer(t *testing.T) {
+func TestCheckDays_RefusesDaysWithoutTheZoneOfTheirInput(t *testing.T) {
 	const day, berlin = 24 * 60 * 60 * 1000, "Europe/Berlin"
 	type windows = holdfastv1.WindowDefinition
 	for name, c := range map[string]struct {
 		source  string
 		windows []*windows
-		want    int
+		refused bool
 	}{
-		"days without a zone":     {berlin, []*windows{{SizeMs: day, SlideMs: day}}, 1},
-		"months of another zone":  {"UTC", []*windows{{Months: 3, TimeZone: berlin}}, 1},
-		"months of the same zone": {berlin, []*windows{{Months: 3, TimeZone: berlin}}, 0},
-		"UTC by default":          {"Etc/UTC", []*windows{{Months: 1}}, 0},
-		"times with offsets":      {"", []*windows{{Months: 1, TimeZone: berlin}}, 0},
-		"hours":                   {berlin, []*windows{{SizeMs: day / 24, SlideMs: day / 24}}, 0},
-		"days with an offset":     {berlin, []*windows{{SizeMs: day, SlideMs: day, OffsetMs: day / 24}}, 0},
-		"months after other days": {"", []*windows{{SizeMs: day, SlideMs: day, TimeZone: berlin}, {Months: 1}}, 1},
+		"days without a zone":     {berlin, []*windows{{SizeMs: day, SlideMs: day}}, true},
+		"months of another zone":  {"UTC", []*windows{{Months: 3, TimeZone: berlin}}, false},
+		"UTC by name":             {berlin, []*windows{{Months: 1, TimeZone: "Etc/UTC"}}, false},
+		"months of the same zone": {berlin, []*windows{{Months: 3, TimeZone: berlin}}, false},
+		"UTC by default":          {"Etc/UTC", []*windows{{Months: 1}}, false},
+		"times with offsets":      {"", []*windows{{Months: 1, TimeZone: berlin}}, false},
+		"hours":                   {berlin, []*windows{{SizeMs: day / 24, SlideMs: day / 24}}, false},
+		"days with an offset":     {berlin, []*windows{{SizeMs: day, SlideMs: day, OffsetMs: day / 24}}, false},
+		"months after other days": {"", []*windows{{SizeMs: day, SlideMs: day, TimeZone: berlin}, {Months: 1}}, true},
 	} {
 		source := &holdfastv1.SourceSpec{Properties: map[string]string{"event-time": "at", "time-zone": c.source}}
 		spec := &holdfastv1.JobSpec{Operators: []*holdfastv1.Operator{{Uid: "source", Source: source}}}
@@ -46,8 +47,17 @@ func TestShiftedDays_OnlyIfTheZonesOfDaysDiffer(t *testing.T) {
 				Uid: before + "+", Inputs: []*holdfastv1.OperatorInput{{OperatorUid: before}}, Definition: &holdfastv1.OperatorDefinition{Windows: w},
 			})
 		}
-		if got := ShiftedDays(spec); len(got) != c.want {
-			t.Errorf("%s: got the warnings %q, want %d", name, got, c.want)
+		if err := CheckDays(spec); (err != nil) != c.refused {
+			t.Errorf("%s: got %v, want a refusal: %v", name, err, c.refused)
 		}
+	}
+}
+
+func TestCheckDefinition_NamingUTCKeepsTheWindows(t *testing.T) {
+	in := func(zone string) *holdfastv1.Operator {
+		return &holdfastv1.Operator{Definition: &holdfastv1.OperatorDefinition{Windows: &holdfastv1.WindowDefinition{Months: 1, TimeZone: zone}}}
+	}
+	if e := CheckDefinition(in(""), in("Etc/UTC")); e != nil {
+		t.Errorf("got %v, want the same windows", e)
 	}
 }

@@ -140,6 +140,7 @@ func TestDeadLetters_ReplayAndFreshStart(t *testing.T) {
 
 			t.Setenv("HOLDFAST_RELEASE", "2")
 			t.Setenv("HOLDFAST_FRESH", "true")
+			t.Setenv("HOLDFAST_KEEP_OUTPUT", "true")
 			o.write(b, in, 100)
 			start(t, c, b.address, in, counts, dead)
 			says("\n16 ready, 8 replayed earlier\n8 obsolete", "dead-letters", "list", "orders")

@@ -58,7 +58,7 @@ func nightly(t *testing.T, program harness.Command, parallelism ...int) {
 	} {
 		b.produce(in, strings.Fields(night.words)...)
 		run := program
-		run.Env = append(slices.Clone(program.Env), night.env, fmt.Sprintf("HOLDFAST_PARALLELISM=%d", parallelism[min(n, len(parallelism)-1)]))
+		run.Env = append(slices.Clone(program.Env), night.env, "HOLDFAST_KEEP_OUTPUT=true", fmt.Sprintf("HOLDFAST_PARALLELISM=%d", parallelism[min(n, len(parallelism)-1)]))
 		log := createLog(t)
 		defer log.Close()
 		run.Stdout, run.Stderr = log, log

@@ -30,7 +30,7 @@ func customer(o order) string { return o.Customer }
 // write makes a CSV file of orders appear at once.
 func (r *rig) write(name string, lines ...string) {
 	hidden := filepath.Join(r.dir, "."+name)
-	require.NoError(r.t, os.WriteFile(hidden, []byte("customer,at\n"+strings.Join(lines, "\n")), 0o600))
+	require.NoError(r.t, os.WriteFile(hidden, []byte("customer,at\n"+strings.Join(lines, "\n")+"\n"), 0o600))
 	require.NoError(r.t, os.Rename(hidden, filepath.Join(r.dir, name)))
 }
 

@@ -4,13 +4,17 @@ package sources
 
 import (
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/clients/go/filesystem"
+	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/clients/go/postgres"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/postgrestest"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
@@ -21,7 +25,7 @@ type total struct {
 	Orders   int64  `json:"orders"`
 }
 
-// Rule U8, with another parallelism in each run.
+// Rules U8 and U13, with another parallelism in each run.
 func TestFiles_ANextRunRevisesTheTotals(t *testing.T) {
 	r, db := newRig(t, func(cfg *daemon.Config) { cfg.Connector.AllowNoLogin = true }), postgrestest.Start(t)
 	db.Query(t, "CREATE TABLE totals (customer text, minute bigint, orders bigint, PRIMARY KEY (customer, minute))")
@@ -44,10 +48,11 @@ func TestFiles_ANextRunRevisesTheTotals(t *testing.T) {
 	run(2, "ann 0 2", "ann 1 1", "bob 1 1")
 	run(1, "ann 0 2", "ann 1 1", "bob 1 1")
 	r.write("2.csv", "ann,3000", "ann,90000", "bob,130000")
-	run(3, "ann 0 2", "ann 1 2", "bob 1 1", "bob 2 1")
-	r.contains(r.log, "over all input with `holdfast run --fresh`")
-	if late := r.cluster.MustDescribe(job).Summary.Late; late != 1 {
-		t.Errorf("%d records are late, want the one of the first minute", late)
+	run(3, "ann 0 3", "ann 1 2", "bob 1 1", "bob 2 1")
+	r.write("3.csv", "bob,4000")
+	run(2, "ann 0 3", "ann 1 2", "bob 0 1", "bob 1 1", "bob 2 1")
+	if late := r.cluster.MustDescribe(job).Summary.Late; late != 0 {
+		t.Errorf("%d records are late, want none", late)
 	}
 }
 
@@ -65,6 +70,31 @@ func TestFiles_AWindowThatIsOpenedAgainIsReported(t *testing.T) {
 		if got := strings.Contains(r.log.String(), "an earlier run has emitted"); got != run.reopened {
 			t.Errorf("after a record at %d the log has a notice: %v, want %v", run.at, got, run.reopened)
 		}
+	}
+}
+
+// Rule U12.
+func TestFiles_ANextRunWritesNoSecondResult(t *testing.T) {
+	r := newRig(t)
+	build := func(at int) {
+		r.write(fmt.Sprint(at, ".csv"), fmt.Sprint("ann,", at))
+		r.newProgram()
+		seconds := holdfast.Window(holdfast.KeyBy(r.orders(r.files("*.csv").WithEventTime("at")), customer), holdfast.TumblingEventTimeWindows(time.Second))
+		counts := holdfast.AggregateWindow(seconds, "count", holdfast.Count[order]())
+		holdfast.SinkTo(counts, "out", filesystem.NewSink(r.dir+"/out", format.JSON()), holdfast.ToRow[holdfast.WindowResult[string, int64]])
+	}
+	for _, at := range []int{1000, 2000} {
+		build(at)
+		r.finish()
+	}
+	build(2500)
+	r.start()
+	r.cluster.Until("the suspension", func() error {
+		return sameLines(r.cluster.MustDescribe(job).Summary.Status.String(), []string{holdfastv1.JobStatus_JOB_STATUS_SUSPENDED.String()})
+	})
+	r.contains(r.cluster.MustDescribe(job), "an earlier run has emitted")
+	if written, _ := filepath.Glob(r.dir + "/out/*.jsonl"); len(written) != 2 {
+		t.Errorf("the sink has written %q, want a file for each of the first two runs", written)
 	}
 }
 

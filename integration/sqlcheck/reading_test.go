@@ -23,7 +23,7 @@ var (
 	spelledFields = map[[2]string][]string{
 		{"bigint", "BIGINT"}: spelledNumbers, {"numeric", "DECIMAL"}: spelledNumbers, {"float8", "DOUBLE"}: spelledNumbers, {"text", "STRING"}: spelledNumbers,
 		{"boolean", "BOOLEAN"}: {`true`, `"false"`}, {"time", "TIME"}: {`"01:30:00"`, `"1:30 PM"`}, {"date", "DATE"}: spelledDates,
-		{"timestamp", "TIMESTAMP"}: slices.Concat(spelledDates, spelledTimes), {"timestamptz", "TIMESTAMP_LTZ"}: slices.Concat(spelledDates, spelledTimes),
+		{"timestamp", "TIMESTAMP(9)"}: slices.Concat(spelledDates, spelledTimes), {"timestamptz", "TIMESTAMP_LTZ(9)"}: slices.Concat(spelledDates, spelledTimes),
 	}
 )
 
@@ -71,6 +71,9 @@ func TestReading_OptionsTakeEffect(t *testing.T) {
 		{"timestamptz", `, "time-zone" 'Asia/Tokyo'`, `"2026-02-01 10:00:00"`, "2026-02-01 01:00:00+00"},
 		{"timestamptz OPTIONS (field 'v.at')", `, "time-zone" 'Asia/Tokyo'`, `{"at":"2026-02-01 10:00:00"}`, "2026-02-01 01:00:00+00"},
 		{"timestamp", `, "time-zone" 'Asia/Tokyo'`, `"2026-02-01T10:00:00Z"`, "2026-02-01 19:00:00"},
+		{"timestamptz", "", `"2026-02-01T00:00:59.9999996Z"`, "2026-02-01 00:01:00+00"},
+		{"timestamp NOT NULL", "", `"2026-02-01 00:00:59.9999994"`, "2026-02-01 00:00:59.999999"},
+		{"time", "", `"00:00:59.9999996"`, "00:01:00"},
 		{"date", "", `"01.02.2026"`, "2026-02-01"},
 		{"date[]", `, "date-order" 'DMY'`, `["01/02/2026",null]`, "{2026-02-01,NULL}"},
 		{"date OPTIONS (unit 'days')", "", `-1`, "1969-12-31"},
@@ -89,6 +92,12 @@ func TestReading_OptionsTakeEffect(t *testing.T) {
 	for _, option := range []string{`path 'x'`, `"debezium.text-forms" 'true'`, `"key.format" 'raw'`, `"unknown-fields" 'fail'`, `"text-as-bytes" 'utf8'`} {
 		r.expect("", "has no effect", topicT("v int", ", "+option)+"TABLE t")
 	}
+}
+
+func TestReading_ANULIsNamed(t *testing.T) {
+	r := newRecordRig(t)
+	r.save("k,v\nx,a\x00b\n")
+	r.expect(rowstest.Fails, "NUL character", `SELECT v FROM read_csv('in')`)
 }
 
 // Rule Q101.

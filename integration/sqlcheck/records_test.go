@@ -44,14 +44,14 @@ func TestRecords_AreWrittenAndReadBack(t *testing.T) {
 	}
 }
 
-func TestRecords_ATombstoneDeletesItsRowOrIsReported(t *testing.T) {
+func TestRecords_ATombstoneDeletesItsRowOrFails(t *testing.T) {
 	r := newRecordRig(t)
 	const long = "\x00\x00\x00\x00\x00\x00\x00\x07"
 	for _, c := range []struct{ columns, options, key, want, says string }{
 		{"id text PRIMARY KEY", "", "7", "", ""},
 		{"id int PRIMARY KEY", "", `{"ID":7.0}`, "", ""},
 		{"id int PRIMARY KEY", "", "Struct{id=7}", "", ""},
-		{"id text PRIMARY KEY", "", "user:7", `{"id":"7"}`, "does not match"},
+		{"id text PRIMARY KEY", "", "user:7", rowstest.Fails, "does not match"},
 		{"id text, k text OPTIONS (metadata 'key') PRIMARY KEY", "", "user:7", "", ""},
 		{"id bigint PRIMARY KEY", "", long, rowstest.Fails, "key.format"},
 		{"id bigint PRIMARY KEY", `, "key.format" 'kafka'`, long, "", ""},

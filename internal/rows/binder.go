@@ -2,6 +2,7 @@ package rows
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 
 	"github.com/holdfast-io/holdfast/internal/spelling"
@@ -24,6 +25,9 @@ type Binder struct {
 	// If Alias is set, `index` also caches other names. `index` maps each such name to NoColumn, to Omitted, or to `respelled`
 	// minus the column's index.
 	candidates []candidate
+	// `spellings` caches the conventions of other names. `unsettled` is set if the last row may change how later rows are read.
+	spellings map[string]*Convention
+	unsettled bool
 }
 
 // Special results of Binder.Alias. If Alias returns Omitted, the field is left out, and does not count as dropped.
@@ -42,6 +46,7 @@ const (
 // exact name.
 type candidate struct {
 	column int
+	name   []byte
 	value  Value
 }
 
@@ -62,6 +67,7 @@ func (c *Converter) NewBinder(names []string) *Binder {
 // Bind returns the value of each column, nil where the field is absent. The slice is valid until the next call. Invalid JSON or a
 // duplicate field causes a *Rejection. A field without a column causes a *Mismatch.
 func (b *Binder) Bind(row []byte) ([]Value, error) {
+	b.unsettled = false
 	if b.bindCompact(row) {
 		return b.values, nil
 	}
@@ -82,7 +88,7 @@ func (b *Binder) Bind(row []byte) ([]Value, error) {
 		switch {
 		case s.Err != nil || !s.value() || i == Omitted:
 		case i <= respelled:
-			b.candidates = append(b.candidates, candidate{respelled - i, s.Value})
+			b.candidates = append(b.candidates, candidate{respelled - i, s.Name, s.Value})
 		case i == NoColumn:
 			unknowns++
 			if unknowns == 1 {
@@ -137,17 +143,42 @@ func (b *Binder) alias(name []byte) int {
 	return entry
 }
 
-func (b *Binder) takeCandidates() error {
+// fills reports whether a candidate fills its column in a source's row.
+func (b *Binder) fills(c candidate) (bool, error) {
+	spelling, known := b.spellings[string(c.name)]
+	if !known && b.converter.Conventions != nil && len(b.spellings) < maxRemembered && len(c.name) <= maxRememberedBytes {
+		if b.spellings == nil {
+			b.spellings = map[string]*Convention{}
+		}
+		spelling = b.converter.Conventions.Spelling(b.names, b.names[c.column], string(c.name))
+		b.spellings[string(c.name)] = spelling
+	}
+	b.unsettled = b.unsettled || b.values[c.column] != nil && spelling.Shown() == 0
+	fills, err := spelling.Fills(c.value, b.values[c.column])
+	if err != nil {
+		return false, InColumn(b.names[c.column], err)
+	}
+	return fills, nil
+}
+
+func (b *Binder) takeCandidates() (err error) {
 	if len(b.candidates) == 0 {
 		return nil
 	}
-	for _, c := range slices.DeleteFunc(b.candidates, func(c candidate) bool { return b.values[c.column] != nil && b.converter.IgnoreUnknown }) {
+	if b.converter.IgnoreUnknown {
+		b.candidates = slices.DeleteFunc(b.candidates, func(c candidate) bool {
+			fills, conflict := b.fills(c)
+			err = cmp.Or(err, conflict)
+			return !fills
+		})
+	}
+	for _, c := range b.candidates {
 		if b.values[c.column] != nil {
 			return InColumn(b.names[c.column], errDuplicate)
 		}
 		b.values[c.column] = c.value
 	}
-	return nil
+	return err
 }
 
 // bindCompact is the fast path of Bind. It handles a row that has no spaces and lists all columns in the same order as the previous

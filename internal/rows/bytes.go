@@ -81,8 +81,13 @@ func (c *Converter) Bytes(v Value, limit int) ([]byte, error) {
 		c.scratch = append(c.scratch[:0], text...)
 	case c.TextAsBytes == AsRejection && !v.isMarked() && len(text) > 0:
 		return nil, Reject("expected bytes, got text, which text-as-bytes rejects")
+	case c.TextAsBytes == AsAuto && !v.isMarked():
+		if c.decodeBase64(text) == nil && len(c.scratch) > 0 {
+			return nil, errTextOrBase64
+		}
+		c.scratch = append(c.scratch[:0], text...)
 	default:
-		if c.scratch, err = base64.RawStdEncoding.AppendDecode(c.scratch[:0], bytes.TrimRight(text, "=")); err != nil {
+		if c.decodeBase64(text) != nil {
 			return nil, c.notBase64(v)
 		}
 	}
@@ -90,6 +95,16 @@ func (c *Converter) Bytes(v Value, limit int) ([]byte, error) {
 		return nil, Reject("the value is longer than %d bytes", limit)
 	}
 	return c.scratch, nil
+}
+
+// errTextOrBase64 is a Mismatch, because either reading could store wrong bytes, and skipping the row would lose a valid one.
+var errTextOrBase64 = Mismatched("the column holds bytes, but got text that could be meant as it is or as base64; declare the field as bytes, or " +
+	"set the sink's text-as-bytes to utf8 for text, or to base64 for binary values that were read without a type")
+
+// decodeBase64 decodes text into c.scratch.
+func (c *Converter) decodeBase64(text []byte) (err error) {
+	c.scratch, err = base64.RawStdEncoding.AppendDecode(c.scratch[:0], bytes.TrimRight(text, "="))
+	return err
 }
 
 func (c *Converter) notBase64(v Value) error {

@@ -13,6 +13,7 @@ type Converter struct {
 	Zone          *time.Location // for conversions between local times and instants; nil rejects them
 	IgnoreUnknown bool           // drop fields without a column
 	FoldNames     bool           // let a field fill an absent column whose name is equal by Fold
+	Conventions   *Conventions   // if set, a field that has turned out to be another one does not fill such a column
 	Dropped       int64          // counts the dropped fields
 	// BytesAsText and TextAsBytes hold the Settings properties of the same names. An empty value means base64.
 	BytesAsText, TextAsBytes string
@@ -25,6 +26,7 @@ type Converter struct {
 const (
 	AsUTF8      = "utf8"
 	AsRejection = "reject"
+	AsAuto      = "auto"
 )
 
 // AppendScalar converts a value to a type other than Array, Map and Row, and appends the result as canonical JSON.

@@ -2,6 +2,7 @@ package rows
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -53,6 +54,12 @@ func CheckTimeColumns(columns []string) error {
 	return nil
 }
 
+// LooksLikeSeconds reports whether a time in ms, which is then in January 1970, would be from 2001 to 2037 in seconds.
+func LooksLikeSeconds(ms int64) bool { return ms >= 1e9 && ms <= math.MaxInt32 }
+
+var errSeconds = Reject("expected milliseconds since 1970, got a number that looks like seconds; in place of event-time, use a timestamp " +
+	"assigner that multiplies it by 1000")
+
 // EventTime returns the time of a row in ms since 1970. `property` names one column with an Instant or a number of ms, or several
 // columns with the parts of a local time. A column named year is such a part even if it is alone.
 func (c *Converter) EventTime(row []byte, property string) (int64, error) {
@@ -68,6 +75,9 @@ func (c *Converter) EventTime(row []byte, property string) (int64, error) {
 	if n, ok := smallInt(c.bare(v)); ok {
 		if year := &timeParts[0]; n <= year.most && n >= year.least && Fold(property) == year.name {
 			return c.combinedTime(row, property)
+		}
+		if LooksLikeSeconds(n) {
+			return 0, InColumn(property, errSeconds)
 		}
 		return n, nil
 	}

@@ -16,7 +16,7 @@ type Settings struct {
 	Zone          *time.Location `key:"time-zone" doc:"The zone in which times without an offset become instants, and the reverse. Without it, such rows are rejected."`
 	UnknownFields string         `key:"unknown-fields" default:"fail" choices:"fail,ignore" doc:"Whether a field without a column stops a sink, or is dropped and counted."`
 	BytesAsText   string         `key:"bytes-as-text" default:"utf8" choices:"utf8,base64" doc:"How a sink writes a program's bytes to a column of text. With utf8, bytes that are not UTF-8 are rejected."`
-	TextAsBytes   string         `key:"text-as-bytes" default:"base64" choices:"base64,utf8,reject" doc:"How a sink writes a program's text to a column of bytes. Rows without a declared type hold their bytes as text in base64."`
+	TextAsBytes   string         `key:"text-as-bytes" default:"auto" choices:"auto,base64,utf8,reject" doc:"How a sink writes a program's text to a column of bytes. With auto, text is UTF-8, but stops the sink if it could be base64, in which rows without a declared type hold their bytes."`
 }
 
 // Converter returns a new Converter with the settings.
@@ -31,6 +31,8 @@ type FileSettings struct {
 	// RowType holds the fields of the program's row type. If Columns is not set, RowType decides how field names are spelled in a
 	// source's rows.
 	RowType Columns
+	// Conventions is set only in a reader's own copy of the settings.
+	Conventions *Conventions
 }
 
 // File is a file to read. Text is read in order, 256 KiB at a time.
@@ -42,6 +44,9 @@ type File struct {
 	Partition []PartitionValue
 	// EventTime names the columns from which the source takes timestamps, if any. A row needs a value there.
 	EventTime string
+	// Conventions, which may be nil, has what the source's other files have shown. The reader adds what this file shows, and the source
+	// must stop at a conflict.
+	Conventions *Conventions
 	// Memory, which may be nil, is the buffer to which the reader charges its memory use. Data that does not fit goes to files in
 	// TempDir.
 	Memory  *budget.Buffer
@@ -136,6 +141,12 @@ type Inferrer interface {
 type Warner interface {
 	// Warning returns the kind and the text of a notice, or two empty strings. The text contains no values from rows.
 	Warning() (kind, text string)
+}
+
+// LineReader is a Reader that cannot tell a last line that is cut off from a complete one.
+type LineReader interface {
+	// EndsInLine reports whether the file lacks its last line end, as it would if its writer had paused.
+	EndsInLine() (bool, error)
 }
 
 // Writer writes the rows of one file.

@@ -97,13 +97,14 @@ func (s *FileSettings) Declare(all Columns) {
 
 // SourceConverter returns a new Converter for the values in a file. It matches the names of nested fields as Match does.
 func (s FileSettings) SourceConverter() *Converter {
-	return &Converter{Zone: s.Zone, IgnoreUnknown: true, FoldNames: true}
+	return &Converter{Zone: s.Zone, IgnoreUnknown: true, FoldNames: true, Conventions: s.Conventions}
 }
 
 // Match returns, for each declared column, the column's index among the file's column names, or -1 if the column is absent. An
 // exact name wins over a folded one, and that over one with symbols. Any error is a *Mismatch.
 func (s FileSettings) Match(names []string) ([]int, error) {
 	declared, indexes := s.Columns.Names(), make([]int, len(s.Columns))
+	names = s.withoutOtherFields(declared, names)
 	exact, folded := map[string][]int{}, map[string][]int{}
 	for i, name := range names {
 		if slices.Contains(declared, name) {
@@ -138,6 +139,9 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 		return nil, Mismatched("the file has none of the columns %s", strings.Join(declared, ", "))
 	}
 	for i, c := range s.Columns {
+		if indexes[i] >= 0 && names[indexes[i]] != c.Name && !c.Type.Unread {
+			s.Conventions.Spelling(declared, c.Name, names[indexes[i]]).Choose(sameField)
+		}
 		if indexes[i] >= 0 || c.Type.Unread {
 			continue
 		}
@@ -149,6 +153,28 @@ func (s FileSettings) Match(names []string) ([]int, error) {
 		}
 	}
 	return indexes, nil
+}
+
+// withoutOtherFields blanks each of a file's names that this file or another has beside a column's exact name.
+func (s FileSettings) withoutOtherFields(declared, names []string) []string {
+	columnOf := byFold(declared)
+	left := slices.Clone(names)
+	for i, name := range names {
+		column := columnOf(name)
+		if column == NoColumn {
+			column = columnOf(AsField(name))
+		}
+		if column == NoColumn || slices.Contains(declared, name) {
+			continue
+		}
+		spelling := s.Conventions.Spelling(declared, declared[column], name)
+		if slices.Contains(names, declared[column]) {
+			spelling.Show(otherField)
+		} else if spelling.Shown() != 0 {
+			left[i] = ""
+		}
+	}
+	return left
 }
 
 // Absence is a Warner for a file that lacks an optional column. It is empty if there is nothing to warn of.

@@ -130,13 +130,16 @@ func (p *Paths) set(columns []Value, v Value) {
 
 func (p *Paths) bind(object []byte, columns []Value) error {
 	if p.binder == nil {
-		p.binder = (&Converter{IgnoreUnknown: true, FoldNames: true}).NewBinder(p.names)
+		p.binder = (&Converter{IgnoreUnknown: true, FoldNames: true, Conventions: new(Conventions)}).NewBinder(p.names)
 	}
 	fields, err := p.binder.Bind(object)
+	if p.binder.unsettled { // the known shape may take a field that is another one
+		p.closing = ""
+	}
 	if err != nil {
 		return err
 	}
-	if p.bound%learnEvery == 0 && len(object) <= maxShapeBytes {
+	if p.bound%learnEvery == 0 && len(object) <= maxShapeBytes && !p.binder.unsettled {
 		p.learn(object, fields)
 	}
 	p.bound++

@@ -174,8 +174,8 @@ func (s *Services) keptUntil(job string) (ms int64) {
 	return ms
 }
 
-// checkLostState refuses a new run that would silently start over, because the state of the last job of its name was evicted, or
-// because that job was stopped and its state has expired. A SQL script makes its own check.
+// checkLostState refuses a new run that would silently start over, because the state of the last job of its name was evicted or has
+// expired. A SQL script makes its own check.
 func (s *Services) checkLostState(c *internalv1.SubmitJob, last coordinator.LostState) *holdfastv1.Error {
 	from := c.Restore.GetFrom()
 	isPlain := c.SubmissionId != "" && c.SubmissionId != last.SubmissionID && !c.Fresh && !c.StandsBy && from.GetPath()+from.GetJob() == ""
@@ -188,6 +188,9 @@ func (s *Services) checkLostState(c *internalv1.SubmitJob, last coordinator.Lost
 		why = "was stopped, and the cluster no longer keeps its state; continue it with `holdfast run --from-savepoint " + last.Savepoint + "`"
 	case last.Evicted:
 		why = "has ended, and its state was deleted to make room for that of other ended jobs; continue from a savepoint with `holdfast run --from-savepoint`"
+	case last.Aborted && hasExpired:
+		why = "was cancelled or has failed, and the cluster no longer keeps its state, so a new run would repeat its output; " +
+			"continue from a savepoint with `holdfast run --from-savepoint`"
 	default:
 		return nil
 	}

@@ -81,6 +81,12 @@ func continuedJob(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv
 	return restored
 }
 
+// joins reports whether a submission comes from a process of a version that its job already has.
+func joins(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest) bool {
+	id, unknown := view.JobID(spec.Name)
+	return r.StandsBy || unknown == nil && knownVersion(view, spec, r, view.Describe(id)) != nil
+}
+
 // knownVersion finds the job's newest generation that runs the submitted program, and returns spec with that generation's defaults.
 // It returns nil if there is no such generation. This lets a process join its job even after an upgrade or a configuration change
 // has altered the defaults.

@@ -160,13 +160,23 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	var before *holdfastv1.JobSpec
 	var moved bool
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		// A node of release 0.6.0 would not tell its programs to sort.
+		if traits.SortsKeys(spec) && (!feature.MigratedJobs.EnabledAt(version) || continuesUnsortedKeys(view, spec, r, restore, was)) {
+			spec = withUnsortedKeys(spec)
+		}
 		spec, before, e = settleSpec(view, spec, r, restore, was.GetOperators())
+		if e == nil && !joins(view, spec, r) {
+			e = jobspec.CheckFollowsChanges(spec)
+		}
 		continued := continuedJob(view, spec, r, restore, was)
 		moved = had030(continued)
 		if id, unknown := view.JobID(spec.Name); unknown != nil || view.JobRecord(id).GetRelease() != r.Release {
 			warnings = append(warnings, jobspec.UncheckedStates(continued.GetOperators(), spec)...)
 		}
 	})
+	if e == nil {
+		e = j.s.checkEmptyTargets(ctx, spec, before, r, restore)
+	}
 	if e != nil {
 		return nil, failure.Status(e)
 	}
@@ -214,7 +224,7 @@ func (j *jobService) completeAnswer(ctx context.Context, out *holdfastv1.SubmitR
 	})
 	if !out.Joined {
 		out.Warnings = append(out.Warnings, j.s.doubledOutput(ctx, out.JobId, spec, before)...)
-		out.Warnings = slices.Concat(out.Warnings, jobspec.ShiftedResults(spec), jobspec.ShiftedDays(spec))
+		out.Warnings = append(out.Warnings, jobspec.ShiftedResults(spec)...)
 		out.Notes = append(out.Notes, jobspec.DelayedOutput(spec)...)
 	}
 	if from := r.GetRestore(); !out.Joined && out.ReplacesGeneration == 0 && (from.GetPath() != "" || from.GetCheckpointId() != 0) {
@@ -240,7 +250,7 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	id, unknown := view.JobID(spec.Name)
 	if unknown != nil {
 		jobspec.DropUnrestored(spec, was, r.DroppedStates)
-		return spec, nil, nil
+		return spec, nil, checkNewVersion(spec)
 	}
 	d := view.Describe(id)
 	alive := !coordinator.Ended(d.GetSummary().GetStatus())
@@ -259,7 +269,15 @@ func settleSpec(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.
 	if alive && !r.Fresh {
 		e = jobspec.KeepMaxParallelism(spec, r.Spec, before)
 	}
-	return spec, before, e
+	return spec, before, cmp.Or(e, checkNewVersion(spec))
+}
+
+// checkNewVersion refuses a specification that would give wrong results. A process that joins its job is not checked.
+func checkNewVersion(spec *holdfastv1.JobSpec) *holdfastv1.Error {
+	if err := jobspec.CheckDays(spec); err != nil {
+		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_REQUEST, err.Error(), "field", "spec")
+	}
+	return nil
 }
 
 // ignoredStarts returns a warning for each source whose starting offsets in the new version will be ignored, because the job

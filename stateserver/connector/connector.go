@@ -29,6 +29,10 @@ type Spec struct {
 	Owner Owner
 	// Joins returns the source's part in the table joins of the job with the given id. It is nil unless the source is opened for a job.
 	Joins func(jobID string) Joins
+	// SinkKeys returns the key of each sink, by its uid, that gets the source's changes unconverted in the given job. It may be nil.
+	SinkKeys func(jobID string) map[string][]string
+	// IsFiltered reports whether the source's changes reach a filter in the given job. It may be nil.
+	IsFiltered func(jobID string) bool
 	// QuietRange returns the last range that [SlotDrainer.Drain] has recorded for the source, or "". It may be nil.
 	QuietRange func() string
 	// SQL is the operator of the source, or the gate of the sink, in the plan of a SQL job. It is set only for Open and Probe, and is nil

@@ -36,6 +36,8 @@ type instance struct {
 	reader  rounds.Effects
 	// inAdvance holds the answer to the next call, if the program has sent it with its answer for the previous step.
 	inAdvance []*simplev1.Answer
+	// `undone` counts the calls whose changes to operator state the program has yet to revert.
+	undone uint32
 	// The columns are reused from call to call.
 	values, keys, headers, topics, rights, revisions rounds.Column
 	packer                                           packer
@@ -48,7 +50,7 @@ func (f *function) open(at rounds.Place) (rounds.Instance, error) {
 	err := in.call(&simplev1.Call{Kind: simplev1.CallKind_CALL_KIND_OPEN, Open: &simplev1.Open{
 		JobName: at.JobName, SubtaskIndex: uint32(at.Subtask), Parallelism: uint32(at.Parallelism), Attempt: at.Attempt, Chain: at.Chain,
 		OperatorStates: at.OperatorStates, Restored: at.Restored, CustomParallelism: at.CustomParallelism, LocalOutputs: f.localOutputs(at.Receivers),
-		SourceValues: at.FromSource, Prefixes: f.takesPrefixes(),
+		SourceValues: at.FromSource, Prefixes: f.takesPrefixes(), SortsKeys: f.session.graph.SortsKeys,
 	}}, nil)
 	if err != nil {
 		return nil, errors.Join(err, in.Close())
@@ -73,6 +75,9 @@ func (f *function) localOutputs(receivers []string) (local []uint32) {
 	return local
 }
 
+// Undo implements rounds.Instance. The program learns of it with the next call (rule S12).
+func (in *instance) Undo() { in.undone++ }
+
 // Close implements rounds.Instance.
 func (in *instance) Close() error {
 	in.stopReports()
@@ -85,6 +90,8 @@ func (in *instance) Close() error {
 // `call` calls the program, and passes each message of the answer to `take`, unless the answer is a failure.
 func (in *instance) call(c *simplev1.Call, take func(*simplev1.Answer) error) error {
 	c.Instance, c.Step = in.number, in.step
+	c.UndoneCalls = in.undone
+	in.undone = 0
 	return in.session.call(in.jobID, c, in.read, func(parts []*simplev1.Answer) error {
 		return in.takeAll(parts, c.GetRecords().GetCount(), take)
 	})

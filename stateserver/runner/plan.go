@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/version"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -179,12 +180,21 @@ func (b *planner) eachStep(add func(index int, s *simplev1.Step, step rounds.Ste
 			UID: cmp.Or(s.GetUid(), fmt.Sprintf("step-%d", i)), Name: s.GetName(),
 			Parallelism: int(s.GetParallelism()), MaxParallelism: int(s.GetMaxParallelism()), NewChain: s.GetNewChain(),
 		}
-		b.env.DescribeClasses(step.UID, s.GetSchemas())
+		b.env.DescribeClasses(step.UID, b.schemasOf(s))
 		if err := add(i, s, step); err != nil {
 			return refusal{fmt.Errorf("the plan cannot run: step %d (%.128q): %w", i, step.UID, err)}
 		}
 	}
 	return nil
+}
+
+// schemasOf returns the schemas of a step, with the program's offer to sort the fields of its keys (rule S35).
+func (b *planner) schemasOf(s *simplev1.Step) map[string]string {
+	schemas := maps.Clone(s.GetSchemas())
+	if b.plan.GetSortsKeys() && schemas["keys"] != "" {
+		schemas[traits.SortedKeys] = `{"type":"any"}`
+	}
+	return schemas
 }
 
 // build creates the graph of a job.
@@ -384,10 +394,8 @@ func (b *planner) input(in *simplev1.Input) (*stream, error) {
 		return nil, fmt.Errorf("step %d has no output %d", in.GetStep(), in.GetOutput())
 	}
 	s := outputs[in.GetOutput()]
-	for _, kind := range in.GetFunctions() {
-		if out := s.Out(); from.GetFunction() != nil && !slices.Contains(out.Functions, functionKinds[kind]) {
-			out.Functions = append(out.Functions, functionKinds[kind])
-		}
+	if from.GetFunction() != nil && len(in.GetFunctions()) > 0 {
+		s.Out().Functions = lists.Map(in.GetFunctions(), func(kind simplev1.FunctionKind) holdfastv1.FunctionKind { return functionKinds[kind] })
 	}
 	switch in.GetPartitioning() {
 	case simplev1.Partitioning_PARTITIONING_UNSPECIFIED:
@@ -419,6 +427,7 @@ var functionKinds = map[simplev1.FunctionKind]holdfastv1.FunctionKind{
 	simplev1.FunctionKind_FUNCTION_KIND_MAP:               holdfastv1.FunctionKind_FUNCTION_KIND_MAP,
 	simplev1.FunctionKind_FUNCTION_KIND_FILTER:            holdfastv1.FunctionKind_FUNCTION_KIND_FILTER,
 	simplev1.FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE: holdfastv1.FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE,
+	simplev1.FunctionKind_FUNCTION_KIND_EVENTS:            holdfastv1.FunctionKind_FUNCTION_KIND_EVENTS,
 }
 
 // keyBytes maps each key type to its fixed size, or to 0 if the size varies.

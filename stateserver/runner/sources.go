@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 
+	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/rounds"
@@ -39,6 +40,7 @@ func (b *planner) source(i int, s *simplev1.Step, step rounds.Step) (*stream, er
 func (b *planner) sourceOf(i int, s *simplev1.Step, uid string) (source.Source, error) {
 	switch kind := s.GetKind().(type) {
 	case *simplev1.Step_KafkaSource:
+		b.env.Unresolved[uid] = kafka.NewTopicsSource(kind.KafkaSource.GetTopics(), kind.KafkaSource.GetProperties())
 		return b.session.cfg.Node().Source(b.session.ctx, b.job, kafkaSourceSpec(kind.KafkaSource))
 	case *simplev1.Step_GivenSource:
 		return newGiven(kind.GivenSource.GetRecords())

@@ -3,6 +3,7 @@ package sqljob
 import (
 	"slices"
 
+	"github.com/holdfast-io/holdfast/coordinator/feature"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
@@ -15,6 +16,9 @@ func (x *submission) chooseLayouts(release string, s *stored) {
 	s.written = nil
 	relational.AddBulkLayouts(s.plan)
 	relational.AddSummaries(s.plan)
+	if feature.StoredMismatches.EnabledAt(x.node.Link().ClusterVersion()) {
+		relational.StoreMismatches(s.plan)
+	}
 }
 
 // bulkCopyBytes is the default size of the working copy if a job reads only databases. Such a job loads one key group at a time.

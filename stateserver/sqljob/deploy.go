@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/proto/traits"
 	"github.com/holdfast-io/holdfast/stateserver/access"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
+	"github.com/holdfast-io/holdfast/stateserver/connector/postgres"
 	"github.com/holdfast-io/holdfast/stateserver/connector/postgres/pgsource"
 	"github.com/holdfast-io/holdfast/stateserver/failure"
 )
@@ -37,7 +38,7 @@ func (x *submission) submit(ctx context.Context, next, earlier *stored) error {
 	}
 	inherits := false
 	if earlier == nil {
-		if inherits, err = x.checkFreshStart(ctx, next); err != nil {
+		if inherits, err = x.checkFreshStart(ctx, next, request.Spec); err != nil {
 			return err
 		}
 	}
@@ -81,7 +82,7 @@ func (x *submission) checkSuccession(ctx context.Context, next, earlier *stored)
 }
 
 // checkFreshStart makes the checks of a job without state. It reports whether that job inherits views.
-func (x *submission) checkFreshStart(ctx context.Context, next *stored) (inherits bool, err error) {
+func (x *submission) checkFreshStart(ctx context.Context, next *stored, spec *holdfastv1.JobSpec) (inherits bool, err error) {
 	if err := x.checkEvicted(next); err != nil {
 		return false, err
 	}
@@ -93,12 +94,34 @@ func (x *submission) checkFreshStart(ctx context.Context, next *stored) (inherit
 	if inherits, err = x.checkTables(ctx, next); err != nil {
 		return false, err
 	}
-	for _, r := range next.results() {
-		if x.rebuilds() && !r.GetOwned() && next.terminal() == nil {
-			x.warnf("%s is not a materialized view, so it keeps the rows that the earlier job wrote", r.GetName())
+	if err := x.checkHistory(ctx, next); err != nil {
+		return false, err
+	}
+	return inherits, x.checkOutput(ctx, next, spec)
+}
+
+// checkOutput refuses a job without state if the target of an INSERT has the rows of the earlier job. A script whose input ends may run again,
+// as any INSERT may.
+func (x *submission) checkOutput(ctx context.Context, next *stored, spec *holdfastv1.JobSpec) error {
+	if x.found == nil || x.request.GetKeepOutput() || next.terminal() != nil || x.before == nil && x.found.bounded() {
+		return nil
+	}
+	refusal := func(target string) error {
+		return fmt.Errorf("the job would start without state, but %s has its earlier rows, which it would repeat or leave behind; run `holdfast cancel %s` "+
+			"if it runs, empty that target, and submit the script with --rebuild. To add to it anyway, or if it is a topic that you have emptied, "+
+			"also pass --keep-output", target, x.response.Name)
+	}
+	for i, planned := range next.plan.GetOperators() {
+		if sink := spec.Operators[i].Sink; sink != nil && !writesDatabase(planned) && x.node.Planned().HasOutput(ctx, sink, x.current.GetSpec()) {
+			return refusal(sink.Topics[0])
 		}
 	}
-	return inherits, x.checkHistory(ctx, next)
+	return x.eachTable(ctx, next, func(registry *postgres.Registry, t postgres.Table) error {
+		if !t.Owned && x.found.writes(t.Planned) && registry.MayHaveRows(ctx, t) {
+			return refusal(t.Name)
+		}
+		return nil
+	})
 }
 
 // checkEvicted refuses to start a stopped job over unasked, if its state was deleted early to make room for that of other jobs.

@@ -43,7 +43,7 @@ func checkForms(next *planv1.Plan, old *stored) error {
 			}
 			if change, option := formChange(was.GetGate(), now.GetGate()); change != "" {
 				return fmt.Errorf("the job has written %s in the forms of release 0.4.0, and the new query would write %s; "+
-					"add %s to the options of that table, or empty the target and use --rebuild --accept-loss", connectorOf(was).Topics[0], change, option)
+					"add %s to the options of that table, or empty the target and use --rebuild --accept-loss --keep-output", connectorOf(was).Topics[0], change, option)
 			}
 		}
 	}

@@ -2,9 +2,11 @@ package sqljob
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/holdfast-io/holdfast/internal/lists"
 	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/sql/relational"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
@@ -23,7 +25,9 @@ func (x *expansion) insert(ctx context.Context, d *declared, s *stored) error {
 	}
 	gate := s.plan.Operators[len(parts)-1]
 	d.connectResults(gate)
-	x.checkSinkKeys(d, gate.GetGate().GetResults()[0])
+	if err := x.checkSinkKeys(d, gate.GetGate().GetResults()[0]); err != nil {
+		return err
+	}
 	spec := x.program.Spec
 	spec.Operators = slices.DeleteFunc(spec.Operators, func(o *holdfastv1.Operator) bool { return slices.Contains(d.inputs, o) })
 	at := slices.Index(spec.Operators, d.Operator)
@@ -102,16 +106,26 @@ func (d *declared) connectResults(gate *planv1.Operator) {
 	d.taker.NewChain = true
 }
 
-// checkSinkKeys warns of a sink in which the changes of two rows can meet.
-func (x *expansion) checkSinkKeys(d *declared, r *planv1.Result) {
+// checkSinkKeys refuses a sink in which the changes of two rows can meet. It only warns if the release has run before, or if the sink's key
+// has other names than the result's columns, since a function may then have renamed the query's key.
+func (x *expansion) checkSinkKeys(d *declared, r *planv1.Result) error {
+	columns := lists.Map(r.GetColumns(), (*planv1.Column).GetName)
+	has := func(names []string, column string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return rows.Fold(name) == rows.Fold(column) })
+	}
 	for _, sink := range x.upsertingSinks(d) {
 		key := keyIn(sink.Sink.Properties)
 		for _, i := range r.GetKey() {
-			column := r.GetColumns()[i].GetName()
-			if !slices.ContainsFunc(key, func(name string) bool { return rows.Fold(name) == rows.Fold(column) }) {
-				x.warn(d, fmt.Sprintf("its key has the column %s, but the key of the sink %s does not, so the change of one row may overwrite "+
-					"or delete another; give the query the sink's key", column, sink.Uid))
+			if has(key, columns[i]) {
+				continue
 			}
+			text := fmt.Sprintf("its key has the column %s, but the key of the sink %s does not, so the change of one row may overwrite "+
+				"or delete another; give the query the sink's key", columns[i], sink.Uid)
+			if x.known == nil && !slices.ContainsFunc(key, func(name string) bool { return !has(columns, name) }) {
+				return errors.New(text)
+			}
+			x.warn(d, text)
 		}
 	}
+	return nil
 }

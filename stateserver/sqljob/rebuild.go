@@ -38,6 +38,7 @@ func stateful(p *planv1.Plan) *planv1.Plan {
 	for _, o := range p.GetOperators() {
 		o.Description = ""
 		o.BulkLayouts = nil // they only add keys
+		o.StoresMismatch = false
 		dropRecordDetails(o)
 		storedplan.UnnameTopLayout(o) // the uids of a program's query have a hash of the result
 		if s := o.GetSource(); s != nil {

@@ -53,6 +53,9 @@ func (x *submission) requestFor(ctx context.Context, s, earlier *stored) (*holdf
 		if relational.HasBulkSnapshot(planned) {
 			o.OperatorStates = append(o.OperatorStates, unionState(sqltask.BulkState))
 		}
+		if planned.GetStoresMismatch() && !relational.HasTimeSnapshot(planned) {
+			o.OperatorStates = append(o.OperatorStates, unionState(sqltask.MismatchState))
+		}
 		if err := cmp.Or(x.describeSource(ctx, planned, o), x.describeSink(ctx, planned, o), x.authorizeDelegate(ctx, planned)); err != nil {
 			return nil, err
 		}

@@ -42,6 +42,8 @@ type heldTime struct {
 	hasDataTime bool
 	// outputLags is set if data time does not say how complete the output is.
 	outputLags bool
+	// checksUnit is set if timestamps in seconds suspend the job.
+	checksUnit bool
 	// `resumed` is set if the attempt began on another stream, so the client reports its progress again here.
 	resumed bool
 	// cutAt is a source's watermark at the newest cut, excluding the end of time. `cut` is the checkpoint of the newest
@@ -98,7 +100,7 @@ func (x *session) beginTime(f facts) {
 	for i, newest := range f.time.Newest {
 		t.source.Restore(newest, f.time.Shown[i], x.node.Now())
 	}
-	t.coverage = newCoverage(f)
+	t.coverage, t.checksUnit = newCoverage(f), checksUnit(f)
 	if f.watermarks.GetFollowsSink() != "" {
 		t.source.Follow()
 	}
@@ -174,9 +176,15 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 			t.x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, but the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
 			return
 		}
-		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered, Vacant: s.Vacant}
+		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered && !f.Last, Vacant: s.Vacant}
 		if s.MaxTimestampMs != nil {
 			p.Newest = max(*s.MaxTimestampMs, math.MinInt64+1)
+		}
+		if t.refusesSeconds(int(s.Split), p.Newest) {
+			return
+		}
+		if s.Unordered && f.Last && t.end.keepsAll {
+			t.source.EndsUnordered()
 		}
 		p.Shown = p.Newest
 		if s.DataTimestampMs != nil {

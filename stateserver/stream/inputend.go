@@ -16,6 +16,8 @@ type inputEnd struct {
 	closes bool
 	// `keeps` is set if the job keeps some windows or joins for a later run.
 	keeps bool
+	// keepsAll is set for a source of files whose job keeps all windows, if its records have no order (rule U13).
+	keepsAll bool
 	// keepsJoins is set if interval joins and as-of joins are kept even where windows close (rule U10).
 	keepsJoins bool
 	// `joins` has the definitions of the chain's joins without windows, by uid.
@@ -31,7 +33,7 @@ type inputEnd struct {
 
 func newInputEnd(f facts) inputEnd {
 	e := inputEnd{closes: f.time.ClosesAtEnd, keeps: f.time.KeepsAtEnd, keepsJoins: f.time.KeepsJoins, joins: f.time.Joins}
-	e.overwriting = f.time.Overwriting
+	e.overwriting, e.keepsAll = f.time.Overwriting, f.time.Lists && f.time.EndsInUpserts
 	for _, in := range f.inputs {
 		if in.TableOf == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN {
 			e.tableEdges = append(e.tableEdges, in.ID)
@@ -61,7 +63,7 @@ func (t *heldTime) checkInput(input *holdfastv1.Input) {
 }
 
 // checkReopened reports the first record that might have changed the results of an earlier run. If a partial result would overwrite
-// those, it suspends the job instead (rule U12).
+// or contradict those, it suspends the job instead (rule U12).
 func (t *heldTime) checkReopened(oldest int64, isRow bool) {
 	t.end.closed = slices.DeleteFunc(t.end.closed, func(c *holdfastv1.ClosedWindows) bool {
 		text := t.end.reopenedText(c, oldest, isRow)

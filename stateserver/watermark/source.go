@@ -42,6 +42,8 @@ type Source struct {
 	// `end` is the mark after the last record, or nil.
 	end     *Mark
 	loading bool
+	// `unordered` is set if a later run may have records of any time.
+	unordered bool
 	// `woke` is when the first record arrived after all splits had been idle.
 	woke time.Time
 	// `follows` is nil if time is derived from timestamps.
@@ -165,6 +167,9 @@ func (s *Source) waits(now time.Time) time.Duration {
 // Raise moves the watermark and data time forward to the given mark. A time that is already past the mark stays unchanged.
 func (s *Source) Raise(to Mark) { s.least.Raise(to) }
 
+// EndsUnordered makes Last leave data time where it is, so that no record of a later run is late.
+func (s *Source) EndsUnordered() { s.unordered = true }
+
 // Last notes that every record of a bounded source is processed. The watermark goes to the end of time, and data time to the slowest split
 // that has had a record.
 func (s *Source) Last(now time.Time) {
@@ -176,6 +181,9 @@ func (s *Source) Last(now time.Time) {
 		if x.read != None && s.strategy.MaxIdleLag > 0 && s.follows == nil {
 			data = min(data, minus(min(x.read, now.UnixMilli()), s.strategy.Delay.Milliseconds()+1))
 		}
+	}
+	if s.unordered && data != End {
+		data = None + 1
 	}
 	s.end = new(Ended(max(data, s.least.Mark().DataTime())))
 }

@@ -26,7 +26,7 @@ const name = "filesystem"
 type Source struct{ from connector.Source }
 
 // NewSource returns a source that reads a file, all files below a directory, or those that match a pattern such as "data/*.csv". It
-// reads each file once, and ends when it finds no more. Deserialize the records with holdfast.FromRow.
+// reads each row once, and ends when it finds no more. Deserialize the records with holdfast.FromRow.
 func NewSource(path string, f format.Format) *Source {
 	return &Source{*connector.NewSource(name, urlOf(path), f)}
 }

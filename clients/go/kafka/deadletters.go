@@ -25,8 +25,11 @@ func (s *Source) DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) 
 	})
 	p["message.max.bytes"] = letterBytes
 	if s.onNodes && slices.ContainsFunc(slices.Collect(maps.Values(p)), isReference) {
-		delete(p, engineProperty)
 		guarantee = sink.ExactlyOnce // only the nodes have the secret
+	}
+	if guarantee == sink.ExactlyOnce {
+		delete(p, engineProperty)
+		delete(p, "client.rack") // only consumers have it
 	}
 	to := NewSink(topic, p).WithDeliveryGuarantee(guarantee)
 	to.token = s.token

@@ -102,13 +102,9 @@ func (s *topicSource) checkConfig(ctx context.Context, admin *kadm.Client, log *
 		return nil
 	}
 	for _, c := range found[0].Configs {
-		switch v := c.MaybeValue(); {
-		case c.Key == "cleanup.policy" && strings.Contains(v, "compact"):
+		if v := c.MaybeValue(); c.Key == "cleanup.policy" && strings.Contains(v, "compact") {
 			return fmt.Errorf("%w: the topic %q is compacted (cleanup.policy=%s): only the newest record of each key would reach the next part of the job; "+
 				"set cleanup.policy=delete", source.ErrPermanent, s.topic.name, v)
-		case c.Key == "retention.ms" && v != "-1":
-			log.Warn("Kafka deletes records from the topic between two parts of the job by their event time, even if they are unread; set retention.ms=-1 to keep them",
-				"topic", s.topic.name, "retention.ms", v)
 		}
 	}
 	return nil

@@ -44,6 +44,17 @@ class Delete:
     key: Any
 
 
+def filtered(matches: Callable[[Any], Any], change: Any) -> Any:
+    """Returns the change that keeps only the matching rows downstream, or None."""
+    if type(change) is not Change or change.op not in ("u", "d") or "_table" in (change.key or ()):
+        return change if matches(change) else None
+    if change.op == "d" or matches(change):
+        return change
+    if matches(dataclasses.replace(change, op="c", before=None)):  # the function has rejected the event, and not its row
+        return None
+    return dataclasses.replace(change, op="d", before=change.after if change.before is None else change.before, after=None)
+
+
 def changed_type(type_: Any) -> Any:
     """Returns the T of Change[T], and None for any other type."""
     kind, args = parts(type_)

@@ -174,12 +174,25 @@ class DataStream:
         return stream
 
     def filter(self, function: Any, uid: str = "") -> DataStream:
-        """Keeps the values for which a FilterFunction or a function returns true."""
-        kept = operate(self._env, "Filter", function, uid, self._inputs)
+        """Keeps the values for which a FilterFunction or a function returns true.
+
+        Of a stream of Change, the filter keeps the matching rows. Deletes pass without a call. If the function rejects an update,
+        and also rejects the new row as an insert, the update becomes a delete. That does not hold after `as_events`, or if the
+        function has keyed state."""
+        return self._passed_on("Filter", function, uid)._of_kind(job.FUNCTION_KIND_FILTER)
+
+    def as_events(self, uid: str = "") -> DataStream:
+        """Declares that each value is an event of its own, and does not update or delete a row. After this call, a filter only
+        drops values, and windows, joins and rolling aggregates accept changes."""
+        return self._passed_on("Map", _same, uid or self._env.free_uid("events"))._of_kind(job.FUNCTION_KIND_EVENTS)
+
+    def _passed_on(self, kind: str, function: Any, uid: str) -> DataStream:
+        """Adds an operator whose output has the type of this stream."""
+        kept = operate(self._env, kind, function, uid, self._inputs)
         if all(given.node.row_type for given in self._inputs):
             kept._node.row_type = self._type()
         kept._node.annotated = self._type() or self._annotated()
-        return kept._of_kind(job.FUNCTION_KIND_FILTER)
+        return kept
 
     def flat_map(self, function: Any, uid: str = "") -> DataStream:
         """Applies a FlatMapFunction, or a function that yields any number of values for each one."""
@@ -733,6 +746,7 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
 
     def build(task: Task, given: Input, behind: Stage | None) -> Any:
         operator, opened = task.operator(node.uid, node.keyed(), function, node.key_class(), node.flow)
+        operator.filters_rows = kind == "Filter" and not operator.states and not node.takes_events()
         has_effects = operator.keyed or operator.operator_states or given.argument or hasattr(opened, "snapshot_state")
         if not operator.states and not given.argument and given.selector is arrived and is_async(method(kind, opened)):
             has_effects = kind == "Process"  # a process function may ask for the key

@@ -13,7 +13,7 @@ from ._proto import operator_pb2 as pb
 from .attach import Attached
 from .connectors.committed import CommittedSink
 from .connectors.cursorsource import of_collection
-from .connectors.kafka.sink import KafkaSink
+from .connectors.kafka.sink import DeliveryGuarantee, KafkaSink
 from .connectors.kafka.source import KafkaSource
 from .connectors.sourceplan import SourcePlan, further_uid, is_on_nodes, separate_uids, settle, take_records
 from .datastream import DataStream
@@ -199,7 +199,17 @@ class StreamExecutionEnvironment(Settings):
         return Policies(self._nodes, self._errors, self.retry_times, self.error_bounds)
 
     def _letter_sinks(self, policies: Policies) -> list[Node]:
-        return policies.plan_sinks(self._parallelism, checkpoints=self._checkpoint.interval_ms > 0)
+        return policies.plan_sinks(self._parallelism, self._letter_guarantee()) if policies.sends_letters() else []
+
+    def _letter_guarantee(self) -> DeliveryGuarantee:
+        """Returns the job's guarantee. A job is exactly-once if it says so, or if one of its sinks is."""
+        if not self._checkpoint.interval_ms:
+            return DeliveryGuarantee.NONE
+        if self._checkpoint.mode == job.CHECKPOINT_MODE_AT_LEAST_ONCE:
+            return DeliveryGuarantee.AT_LEAST_ONCE
+        sinks = (node.sink.spec() for node in self._nodes if node.sink is not None)
+        exactly_once = self._exactly_once or any(sink.delivery_guarantee == job.DELIVERY_GUARANTEE_EXACTLY_ONCE for sink in sinks)
+        return DeliveryGuarantee.EXACTLY_ONCE if exactly_once else DeliveryGuarantee.AT_LEAST_ONCE
 
     def execute(self, job_name: str = "") -> None:
         """Submits the job, or joins it if it is already running, and processes this process's share until the job has FINISHED.
@@ -228,7 +238,7 @@ class StreamExecutionEnvironment(Settings):
             elif node.enter is not None:
                 node.enter(task)
             else:
-                task.deserialize = batch_deserializer(node.deserializer)
+                task.deserialize = batch_deserializer(node.deserializer, node.feeds_rows())
                 task.makes_new_values = type(node.deserializer) is JsonDeserializationSchema
                 task.head, task.is_table = node.connect(task, None), task.is_table or node.is_table
             policies.apply(task, name)

@@ -63,8 +63,8 @@ def dead_letter(sink: Any) -> RecordErrors:
     that say where and why the record failed. For a window result, a joined pair or a timer, the dead letter is JSON with the key
     and the content that failed. A FileSink gets a row for each dead letter.
 
-    Passing a topic name instead of a sink writes to that topic on the source's Kafka cluster. The guarantee is at-least-once if
-    the job has checkpoints."""
+    Passing a topic name instead of a sink writes to that topic on the source's Kafka cluster. Dead letters then have the job's
+    guarantee: exactly-once if the job or one of its sinks is, and otherwise at-least-once if it has checkpoints."""
     return RecordErrors("dead-letter", sink)
 
 

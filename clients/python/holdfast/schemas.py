@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import json
 import logging
 import re
@@ -16,7 +17,7 @@ from .engine.rowcodec.defaults import has_class_defaults, set_defaults
 from .engine.rowcodec.models import is_model, make_model
 from .engine.rowcodec.rowforms import RowDecoder
 from .engine.rowcodec.rowshape import RowShape
-from .errors import JobProgramError
+from .errors import JobProgramError, UnreadableError
 
 NO_VALUE: Any = object()
 """The value that a built-in deserializer returns for a record that must be skipped."""
@@ -24,6 +25,10 @@ CLASSES = msgspec.inspect.DataclassType, msgspec.inspect.StructType, msgspec.ins
 NOT_FINITE = re.compile(rb"\xcb[\x7f\xff][\xf0-\xff]")  # the first bytes of a NaN or an infinity in msgpack
 UNREAD = msgspec.DecodeError, ValueError, ArithmeticError, RecursionError
 REGISTRY_PREFIX = "expected JSON, got the magic byte of a Schema Registry; give the source the format Registry(url)"
+ROW_STAYS = (
+    "the record is a tombstone, so a row that the job keeps by key would stay; turn it into a delete in a deserializer of your "
+    "own, or call as_events() after the source to leave tombstones out"
+)
 
 log = logging.getLogger("holdfast")
 
@@ -53,7 +58,8 @@ class JsonDeserializationSchema:
     fails if it does not match the annotations, or lacks a field that has no default and cannot be None. Fields that the type does
     not have are skipped. Without a type, the values are those of `json.loads`.
 
-    Records whose value is null, which mark deleted rows, are left out."""
+    Records whose value is null, which mark deleted rows, are left out. They fail instead if the source feeds the table of a join
+    or a sink with a key, unless `as_events` is in between."""
 
     def __init__(self, type: Any = Any) -> None:
         self._type, self._name = type, getattr(type, "__name__", str(type))
@@ -66,7 +72,7 @@ class JsonDeserializationSchema:
             raise JobProgramError(f"JsonDeserializationSchema cannot read the type {type!r}: {error}") from None
         self._shape, self._decode_row = RowShape(type), RowDecoder(type, make_model)
         self._has_defaults = has_class_defaults(info)
-        self._has_warned = False
+        self._has_warned = self._feeds_rows = False
         self._row_type = type if isinstance(info, CLASSES) else None  # state can hold a class only if it is declared
 
     def deserialize(self, data: bytes | str) -> Any:
@@ -114,7 +120,10 @@ class JsonDeserializationSchema:
                 if self._has_defaults:
                     set_defaults(values)
                 return values
+        self._shape.search_closely(len(cells))
         if not self._has_warned and any(map(self._shape.is_tombstone, cells)):
+            if self._feeds_rows:
+                raise UnreadableError(ROW_STAYS)
             self._has_warned = True
             log.warning("JsonDeserializationSchema leaves out tombstones; to get them, write a deserializer of your own")
         return WithGaps([NO_VALUE if self._shape.is_tombstone(cell) else self._value(cell) for cell in cells])
@@ -160,8 +169,11 @@ def may_have_nan(pack: Callable[[Any], bytes], value: Any) -> bool:
         return True
 
 
-def batch_deserializer(deserializer: Any) -> Callable[[list[Any]], list[Any]]:
-    """Returns a function that deserializes a list of records, by default as text."""
+def batch_deserializer(deserializer: Any, feeds_rows: bool = False) -> Callable[[list[Any]], list[Any]]:
+    """Returns a function that deserializes a list of records, by default as text. `feeds_rows` makes JSON's tombstones fail."""
+    if feeds_rows and isinstance(deserializer, JsonDeserializationSchema):
+        deserializer = copy.copy(deserializer)  # other sources may have the same one
+        deserializer._has_warned, deserializer._feeds_rows = False, True
     deserializer = deserializer or SimpleStringSchema()
     if hasattr(deserializer, "deserialize_all"):
         return deserializer.deserialize_all

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping
+from datetime import date
 from itertools import repeat
+from operator import itemgetter
 from typing import Any, Generic, TypeVar
 
 from .engine.state.decoded import Decoded
@@ -420,7 +422,10 @@ class MapState(State, Generic[K, V]):
         raise StateError(f"the iterator of the state {self._table.name!r} is used after its record; `items()` gives a copy")
 
     def between(self, first: K, end: K) -> list[tuple[K, V]]:
-        """Returns the entries in a key range that includes its start and excludes its end, in the order of the encoded keys."""
+        """Returns the entries in a key range that includes its start and excludes its end, in the order of the keys."""
+        if self._keys.type not in (str, bytes, date):  # only their encodings have the same order
+            entries = [entry for entry in self.items() if first <= entry[0] < end]  # type: ignore[operator]
+            return sorted(entries, key=itemgetter(0))
         keys = self._ordered().between(self._keys.encode(first), self._keys.encode(end))
         return [(key, value) for key in map(self._keys.decode, keys) if (value := self.get(key)) is not None]
 

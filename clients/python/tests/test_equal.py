@@ -1,8 +1,9 @@
-"""Keys and values arrive equal, with their class and content, or the program is told what is lost."""
+"""Keys and values arrive equal, with their class and content, or their record fails."""
 
 import dataclasses
 import enum
 import itertools
+import re
 import threading
 from decimal import Decimal
 
@@ -118,17 +119,61 @@ def with_note():
     return order
 
 
+@dataclasses.dataclass
+class Tally:
+    name: str
+
+    def __post_init__(self):
+        self.count = 0
+
+
+def counted():
+    tally = Tally("a")
+    tally.count += 1
+    return tally
+
+
+class Name(str):
+    """Would come back as a plain str."""
+
+
+def keep_in_state(type_, value):
+    keep = hf.stateful(kept=hf.ValueStateDescriptor("kept", type_))(lambda _, kept: kept.update(value))
+    StreamTest(lambda values: values.key_by(str).map(keep)).send("k")
+
+
 @pytest.mark.parametrize("type_, value, told", [
-    (float, Decimal("0.1"), "the Decimal Decimal('0.1') comes back as 0.1"), (float, 2**53 + 1, "the int 9007199254740993 comes back"),
-    (int, Level.HIGH, "declare it with the type Level"), (bool, 5, "the int 5 comes back as True"),
-    (Order, with_note(), "Order.note is not a field of its class"), (float, 3, ""), (Order, Order([1]), ""),
+    (float, Decimal("0.1"), "the Decimal Decimal('0.1') would come back as 0.1"), (float, 2**53 + 1, "the int 9007199254740993 would"),
+    (int, Level.HIGH, "declare the type Level"), (bool, 5, "the int 5 would come back as True"),
+    (Order, with_note(), "Order.note is not a field of its class"), (list[Order], [with_note()], "Order.note is not a field"),
+    (Tally, counted(), "Tally.count is not a field"), (Tally, Tally(Name("a")), "a Name would come back as str"),
+    (list[int], [Level.HIGH], "a Level would come back as int"),
 ])
-def test_a_value_that_a_state_would_change_is_named_once(caplog, type_, value, told):
-    keep = hf.stateful(kept=hf.ValueStateDescriptor("kept", type_))(lambda value, kept: kept.update(value))
-    StreamTest(lambda values: values.key_by(lambda _: "k").map(keep)).send(value, value)
-    assert [told in record.getMessage() for record in caplog.records] == [True] * bool(told)
+def test_a_value_that_a_state_would_change_fails(type_, value, told):
+    with pytest.raises(Exception, match=re.escape(told)):
+        keep_in_state(type_, value)
+
+
+@pytest.mark.parametrize("type_, value", [(float, 3), (Order, Order([1])), (Tally, Tally("a"))])
+def test_a_value_that_comes_back_equal_is_kept(type_, value):
+    keep_in_state(type_, value)
 
 
 def test_the_field_that_cannot_go_to_another_subtask_is_named():
     with pytest.raises(TypeError, match=r"a Order cannot be pickled, because of its field \.lines\[1\]\['lock'\]"):
         Pickled("parse").hold(Order([1, {"lock": threading.Lock()}]))
+
+
+@pytest.mark.parametrize("keys", [
+    [-2, -1, 1, 2, 255, 256, 1000], [-2.5, -0.5, 0.5, 3.0, 1e9], [Decimal("-1"), Decimal(9), Decimal(10), Decimal(100)],
+    [(1, 9), (1, 10), (2, 0), (10, 1)], ["", "a", "ab", "é"],
+])
+def test_a_range_of_a_map_has_the_keys_between_its_ends(keys):
+    @hf.stateful(entries=hf.MapStateDescriptor("entries", str, key_type=type(keys[0])))
+    def ranges(value, entries):
+        entries.put_all(dict.fromkeys(reversed(keys), value))
+        return [[key for key, _ in entries.between(first, end)] for first in keys for end in keys]
+
+    test = StreamTest(lambda values: values.key_by(str).map(ranges))
+    test.send("a")
+    assert test.output() == [[[key for key in keys if first <= key < end] for first in keys for end in keys]]

@@ -1,5 +1,7 @@
 """One setting changes the defaults of checkpoints, Kafka sources and Kafka sinks."""
 
+import pytest
+
 import holdfast as hf
 from holdfast._proto import job_pb2 as job
 from holdfast.testing import StreamTest
@@ -34,10 +36,25 @@ def test_explicit_settings_stay() -> None:
 
 def test_from_the_configuration_and_for_dead_letters(monkeypatch) -> None:
     monkeypatch.setenv("HOLDFAST_PIPELINE_EXACTLY_ONCE", "true")
-    for letters, guarantee in ((hf.KafkaSink("failed", NOWHERE), ONCE), ("failed", job.DELIVERY_GUARANTEE_AT_LEAST_ONCE)):
+    for letters in (hf.KafkaSink("failed", NOWHERE), "failed"):
         env = copying(hf.KafkaSource("in", NOWHERE), hf.KafkaSink("out", NOWHERE))
         env.on_record_error(hf.dead_letter(letters))
-        assert settings(env) == (1000, "earliest", [ONCE, guarantee])
+        assert settings(env) == (1000, "earliest", [ONCE, ONCE])
+
+
+@pytest.mark.parametrize("guarantee", list(hf.DeliveryGuarantee)[1:])
+def test_a_dead_letter_topic_has_the_guarantee_of_the_sinks(guarantee: hf.DeliveryGuarantee) -> None:
+    env = copying(hf.KafkaSource("in", NOWHERE), hf.KafkaSink("out", NOWHERE, guarantee)).enable_checkpointing(1000)
+    env.on_record_error(hf.dead_letter("failed"))
+    assert settings(env)[2] == [guarantee.value] * 2
+
+
+def test_dead_letters_that_the_nodes_cannot_write_are_refused() -> None:
+    login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "ann", "sasl.password": "plain"}
+    env = copying(hf.KafkaSource("in", NOWHERE | login), hf.KafkaSink("out", NOWHERE)).enable_exactly_once()
+    env.on_record_error(hf.dead_letter("failed"))
+    with pytest.raises(hf.JobProgramError, match=r"dead letters are written exactly once.*sasl\.password.*AT_LEAST_ONCE"):
+        settings(env)
 
 
 def test_a_stream_test_runs_with_the_setting(monkeypatch) -> None:

@@ -94,11 +94,19 @@ def test_a_table_refuses_a_full_join(join):
         StreamTest(lambda lefts, rights: JOINS[join](keyed(lefts, 1), keyed(rights, 1), "full"))
 
 
-def test_numbers_of_different_types_in_a_key_are_reported(caplog):
+def test_numbers_of_different_types_in_a_key_fail():
     test = StreamTest(lambda lefts, rights: JOINS["interval"](keyed(lefts, ("a", 1)), keyed(rights, ("a", 1.0)), "inner"))
     test.send("left", at=1, to="lefts")
-    test.send("right", at=1, to="rights")
-    assert "have int and float in the same part" in caplog.text
+    with pytest.raises(Exception, match="have int and float in the same part"):
+        test.send("right", at=1, to="rights")
+
+
+def test_numbers_of_different_types_fail_only_if_they_could_be_equal():
+    count = hf.stateful(seen=hf.ValueStateDescriptor("seen", int))(lambda value, seen: value)
+    test = StreamTest(lambda numbers: numbers.key_by(lambda number: ("a", number)).map(count))
+    test.send(1, 1.5, 2, 2.5)
+    with pytest.raises(Exception, match="have int and float in the same part"):
+        test.send(2.0)
 
 
 def test_a_function_refuses_none():

@@ -93,6 +93,29 @@ def test_long_integers_are_exact_without_a_type(case: dict[str, str], read: Any)
     assert str(read(Any, case["json"].encode())["id"]) == case["id"]
 
 
+@pytest.mark.parametrize("type_", [Sale, SaleWithDefaults])
+@pytest.mark.parametrize("series", TABLE["series"], ids=lambda series: series["name"])
+def test_readers_tell_fields_apart(series: dict[str, Any], type_: type) -> None:
+    reader = reader_of(type_)
+    for read in hf.JsonDeserializationSchema(type_).deserialize, lambda row: reader.read_all([row])[0]:
+        for record, gives in zip(series["json"], series["gives"]):
+            try:
+                got = paths(json.loads(to_json(read(record.encode()))))
+            except ValueError:
+                got = ["fails"]
+            assert sorted(got) == sorted(gives.split())
+
+
+def test_fields_without_a_default_are_told_apart_after_the_first_rows() -> None:
+    @dataclass
+    class Trade:
+        t: int | None
+
+    reader = reader_of(Trade)
+    reader.read_all([b'{"t":1}'] * 5000)
+    assert list(reader.read_all([b'{"t":1,"T":2}', b'{"T":3}'])) == [Trade(1), Trade(None)]
+
+
 def test_every_kind_of_class_matches_names() -> None:
     class Tuple(NamedTuple):
         amount_cents: int = 0

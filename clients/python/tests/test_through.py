@@ -68,7 +68,8 @@ def test_records_come_back_as_they_were(host, kafka, run, request):
         values += cut([length - 1 for length in batch.value_lengths], batch.values)
         times += batch.timestamps_ms
         headers += [(header.key, header.value) for record in batch.headers for header in record.headers]
-    assert (keys, times, headers) == ([b"a", b"b"], [DAY, DAY], [("trace", b"1")] * 2)
+    assert (keys, headers) == ([b"a", b"b"], [("trace", b"1"), ("__holdfast.timestamp", b"%d" % DAY)] * 2)
+    assert min(times) > DAY  # the topic's retention must not count from the event's time
     assert {value[:21] for value in values} == {b"\x021234567890ab" + (5).to_bytes(8, "big")}
 
     # What another job put out is left out, unless it is from before the cut of a snapshot from which this one went on.

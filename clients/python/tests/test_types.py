@@ -307,7 +307,7 @@ def test_constructor_is_called(class_):
     (Careless, Careless(), '{"name":null,"total":0}'), (Careless, Careless("a", 2.5), '{"name":"a","total":2.5}'),
     (dict[int, str], {7: "a"}, '{"7":"a"}'), (tuple[int, str], (1, "a"), '[1,"a"]'), (Order, Order(byPage={7: 1}), '{"items":[],"byPage":{"7":1}}'),
     (datetime, NOW, '"2026-01-31T12:30:01.250000"'), (Decimal, Decimal("1.10"), '"1.10"'), (collections.Counter[str], collections.Counter("a"), '{"a":1}'),
-    (dict, {"$a": 1}, '{"$a":1}'), (dict, {"a": Level.LOW}, '{"a":1}'),
+    (dict, {"$a": 1}, '{"$a":1}'),
 ])
 def test_json_is_plain_where_it_can_be(type_, value, text):
     descriptor = hf.ValueStateDescriptor("s", type_)
@@ -327,14 +327,11 @@ def test_what_others_wrote_is_read(type_, text, value):
     assert exactly(hf.ValueStateDescriptor("s", type_).codec().give(text.encode()), value)
 
 
-def test_class_without_a_declaration_comes_back_as_what_it_is_besides(caplog):
+def test_class_without_a_declaration_is_refused():
     codec = hf.ValueStateDescriptor("pages", dict).codec()
-    assert codec.give(codec.hold({"a": Status.OPEN, 1: Point(1)})) == {"a": "open", 1: (1, 0.5)}
-    codec.hold({"a": Status.OPEN})
-    assert [record.getMessage() for record in caplog.records] == [
-        "state 'pages': a Status comes back as str, unless its type names that class",
-        "state 'pages': a Point comes back as tuple, unless its type names that class",
-    ]
+    for value, told in ((Status.OPEN, "a Status would come back as str"), (Point(1), "a Point would come back as tuple")):
+        with pytest.raises(hf.StateError, match=f"{told} unless the type of the state names this class"):
+            codec.hold({"a": value})
 
 
 # Refused
@@ -531,9 +528,9 @@ class Number:
 
 
 @pytest.mark.parametrize("type_,value,kept", [
-    (int, True, 1), (int, Number(7), 7), (int, Level.LOW, 1), (int, 2.0, None), (int, "7", None), (int, 2**63, None), (int, -(2**63) - 1, None),
-    (float, 3, 3.0), (float, Decimal("1.5"), 1.5), (float, "1.5", None), (float, 10**400, None), (str, Status.OPEN, "open"), (str, 7, None),
-    (str, b"a", None), (str, "\ud800", None), (bytes, bytearray(b"a"), b"a"), (bytes, "a", None), (bytes, 3, None), (bool, 7, True), (bool, 0, False),
+    (int, True, 1), (int, Number(7), None), (int, Level.LOW, None), (int, 2.0, None), (int, "7", None), (int, 2**63, None), (int, -(2**63) - 1, None),
+    (float, 3, 3.0), (float, Decimal("1.5"), None), (float, "1.5", None), (float, 10**400, None), (str, Status.OPEN, None), (str, 7, None),
+    (str, b"a", None), (str, "\ud800", None), (bytes, bytearray(b"a"), b"a"), (bytes, "a", None), (bytes, 3, None), (bool, 7, None), (bool, 0, False),
     (bool, "false", None), (bool, 1.5, None),
 ], ids=repr)
 def test_scalar_of_another_type_is_converted_or_refused(type_, value, kept):
@@ -551,7 +548,7 @@ def test_scalar_of_another_type_is_converted_or_refused(type_, value, kept):
         hand("k")
         table.hand({"k": table.entries["k"]})
         if kept is None:
-            with pytest.raises(StateError, match=f"'s' has the type {type_.__name__}, and cannot keep"):
+            with pytest.raises(StateError, match=f"'s' has the type {type_.__name__}, (and cannot keep|so the .* would come back)"):
                 use(state)
         else:
             use(state)

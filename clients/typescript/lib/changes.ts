@@ -43,3 +43,21 @@ export const changedRows = <T>(codec: Codec<unknown>): RowType<T> | undefined =>
 
 /** Returns the type of the changes of rows, for the inputs and the result of `sql`. */
 export const changesOf = <T>(rows: RowType<T>): Codec<Change<T>> => changeCodec(rows)
+
+/** Reports whether a value updates or deletes a row of its stream's only table. */
+export function replacesRow(value: unknown): value is Change<unknown> {
+  const change = value as Change<object> | null | undefined
+  if (change?.op !== "u" && change?.op !== "d") return false
+  return "before" in change && "after" in change && "key" in change && !(change.key && "_table" in Object(change.key))
+}
+
+/** Returns an update as the insert of its new row. */
+export const asInsert = <C extends Change<unknown>>(update: C): C => ({ ...update, op: "c", before: null })
+
+/** Returns the delete of an update's row. */
+export const asDelete = <C extends Change<unknown>>(update: C): C => ({
+  ...update,
+  op: "d",
+  before: update.before ?? update.after,
+  after: null,
+})

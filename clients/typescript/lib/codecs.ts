@@ -1,6 +1,6 @@
 import { inspect } from "node:util"
 import type { Codec } from "./columns.js"
-import { hidesContent, warnOnce } from "./copies.js"
+import { hidesContent } from "./copies.js"
 import { readInstant, writeInstant } from "./instants.js"
 import { keepsPlainValues } from "./references.js"
 
@@ -77,7 +77,7 @@ export const boolean: Codec<boolean> = fixed(
   (data, at) => data[at] !== 0,
 )
 
-const isPlain = (value: unknown): value is object =>
+export const isPlain = (value: unknown): value is object =>
   typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
 const isScalar = (value: unknown) => value === null || ["string", "boolean"].includes(typeof value) || Number.isFinite(value)
 
@@ -96,7 +96,7 @@ export const mapValues = (object: object, f: (value: unknown) => unknown) =>
 
 function checkArray(value: unknown[]): void {
   if (value.constructor !== Array)
-    warnOnce(`a ${value.constructor.name} arrives as a plain Array: keep the array in a field instead`)
+    throw new TypeError(`a ${value.constructor.name} would arrive as a plain Array: keep the array in a field instead`)
 }
 
 /** Throws unless a value is plain JSON. `isAllowed` may let other values pass. */
@@ -161,7 +161,9 @@ export function structured<T>(...classes: { name: string; prototype: object }[])
     const read = (fields: [string, unknown][]) => Object.setPrototypeOf(Object.fromEntries(fields), type.prototype)
     const write = (value: object) => {
       if (hidesContent(type.prototype)) {
-        warnOnce(`a ${type.name} arrives with only its public fields, and it has private content: give it a codec of your own`)
+        throw new TypeError(
+          `a ${type.name} would lose its private content: make its fields public, or give it a codec of your own`,
+        )
       }
       return Object.entries(value)
     }

@@ -3,6 +3,7 @@
 import type { Change, Changed } from "./changes.js"
 import { type Properties, propertiesOf } from "./formats.js"
 import type { ConnectorSink } from "./generated/simple.js"
+import { fold } from "./names.js"
 import type { OperatorOptions } from "./options.js"
 import type { Row } from "./reply.js"
 import { printSinkRow } from "./rowjson.js"
@@ -50,10 +51,28 @@ export function connectorSink<T>(options: ConnectorSinkOptions<T>, getsChanges: 
 }
 
 /** Returns the function that converts a value to a record: the whole row, or only the key for a delete. */
-export function connectorRecord<T>({ key = [], deletes }: UpsertOptions<T>): (row: Row, value: T) => undefined {
+export function connectorRecord<T>(options: UpsertOptions<T>, getsChanges: boolean): (row: Row, value: T) => undefined {
+  const { key = [], deletes, changelog = getsChanges } = options
   const names = [key].flat() as string[]
   return (row, value) => {
+    if (changelog) checkLogged(value as Change<object>, names)
     row.value = deletes?.(value) ? null : printSinkRow(value)
     if (row.value === null) row.key = printSinkRow(new Map(names.map((name) => [name, asObject(value)[name]])))
+  }
+}
+
+/**
+ * Fails an update without a former row, if it may have moved its row to another key of the sink. If the row does not have the
+ * update's own key, the program has converted that key.
+ */
+function checkLogged({ op, key, before, after }: Change<object>, sinkKey: string[]): void {
+  if (op !== "u" || before || !key || sinkKey.every((name) => name in key)) return
+  const [own, columns] = [Object.keys(key).map(fold), Object.keys(after).map(fold)]
+  const lacking = sinkKey.find((name) => !own.includes(fold(name)))
+  if (lacking && own.every((name) => columns.includes(name))) {
+    throw new Error(
+      `the update has no former value for the column ${lacking} of the sink's key, so it could leave the old row behind; ` +
+        "use the source table's key, or give that table REPLICA IDENTITY FULL and start from scratch",
+    )
   }
 }

@@ -3,6 +3,7 @@ import { duration, refuse, string } from "./codecs.js"
 import type { Codec } from "./columns.js"
 import { Answer, type Poll } from "./generated/simple.js"
 import type { Work } from "./instance.js"
+import { UnreadableRow } from "./policies.js"
 
 /** Requests the values of a split that follow a cursor. */
 export interface PageRequest {
@@ -18,7 +19,7 @@ export interface PageRequest {
 /** A page of values from a source. A checkpoint includes either all of the values and the cursor, or neither. */
 export interface Page<T> {
   values: Iterable<T>
-  /** The position after these values, at most 2 KiB long. If it is omitted, the cursor does not move. */
+  /** The position after these values, at most 2 KiB long. Only an empty or last page may leave it unchanged. */
   cursor?: string
   /** Marks the end of the split, which is then never read again. */
   end?: boolean
@@ -36,6 +37,10 @@ export interface CursorSource<T> {
   discoveryInterval?: number
 }
 
+const REPEATS =
+  "the page has values but no new cursor, so it would be read again for ever; " +
+  "return the cursor after these values, or set end on the last page"
+
 export function cursorWork<T>(source: CursorSource<T>, codec: Codec<T>): Work {
   return {
     async splits({ call }) {
@@ -46,7 +51,11 @@ export function cursorWork<T>(source: CursorSource<T>, codec: Codec<T>): Work {
       const { split, cursor, limit } = call.poll as Poll
       const page = await source.read({ split, cursor: cursor.toString(), limit, signal })
       if (typeof page?.values !== "object") refuse(page, "a page: read must return { values, cursor }")
-      for (const value of page.values) reply.put(0, { cause: 0, value: codec.encode(value) })
+      const repeats = !page.end && (!page.cursor || page.cursor === cursor.toString())
+      for (const value of page.values) {
+        if (repeats) throw new UnreadableRow(REPEATS)
+        reply.put(0, { cause: 0, value: codec.encode(value) })
+      }
       const polled = { cursor: Buffer.from(string.encode(page.cursor ?? "")), end: !!page.end, waitMs: duration(page.wait) }
       return reply.finish([]).map((part) => ({
         ...part,

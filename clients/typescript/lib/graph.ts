@@ -1,7 +1,7 @@
 import { types } from "node:util"
 import type { Codec } from "./columns.js"
 import { copy } from "./copies.js"
-import { type DeepPartial, type FunctionKind, type Input, Step } from "./generated/simple.js"
+import { type DeepPartial, FunctionKind, type Input, JoinKind, Step } from "./generated/simple.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import type { OperatorOptions, RecordErrorAction } from "./options.js"
 import { recordErrors } from "./policyspec.js"
@@ -56,7 +56,7 @@ export class Tap<T> {
   emitter = 0
   /** Whether the values have already passed another tap of the same function. If so, a peek has already sampled them. */
   repeats = false
-  /** The kinds of the program's functions that the values have passed in this step, for warnings about changes. */
+  /** The kinds of the program's functions that the values have passed in this step, in order. */
   functions: FunctionKind[] = []
   /** Whether the consumers of the values want each version of a provisional result. */
   revisions = false
@@ -64,7 +64,7 @@ export class Tap<T> {
   /** If `given` is set, the values are still the call's input, decoded with that codec, and need not be sent back. */
   constructor(
     readonly vertex: Vertex,
-    readonly given?: Codec<unknown>,
+    public given?: Codec<unknown>,
   ) {}
 
   add(consumer: Next<T>): void {
@@ -181,6 +181,27 @@ export function compile(ends: Vertex[], ofJob?: RecordErrorAction): { steps: Ste
 /** Reports whether a step is a function whose output keeps the stamps of its input. */
 export function isStateless({ function: f, inputs }: Step): boolean {
   return !!f && !f.operatorStates.length && !f.snapshots && !f.capacity && !inputs.some((input) => input.keyType)
+}
+
+/** Reports whether values have passed `asEvents`, among the given functions of a step or before that step. */
+export function areEvents({ step, edges }: Vertex, functions: FunctionKind[] = []): boolean {
+  if (functions.includes(FunctionKind.EVENTS)) return true
+  const causes = edges.filter((edge) => !(step.join && edge.argument))
+  return causes.length > 0 && step.builtIn?.name !== "sql" && causes.every((edge) => areEvents(edge.from, edge.functions))
+}
+
+/**
+ * Reports whether the values of a step become rows that are kept by key: in the table of a join, in a sink with a key, or in a
+ * keyed input of a query. Only functions without keys may be in between.
+ */
+export function feedsRows(from: Vertex): boolean {
+  const keeps = (to: Vertex, edge: Edge) => {
+    const { join, connectorSink, builtIn } = to.step
+    if (join) return edge.argument === 1 && (join.kind === JoinKind.TABLE || join.kind === JoinKind.TABLE_AS_OF)
+    return !!(connectorSink ?? builtIn)?.properties?.key || (!!to.step.function && !edge.keyType && feedsRows(to))
+  }
+  const carriesRows = (edge: Edge) => edge.from === from && !edge.functions?.includes(FunctionKind.EVENTS)
+  return from.neighbours.some((to) => to.edges.some((edge) => carriesRows(edge) && keeps(to, edge)))
 }
 
 /** Returns the vertices that are connected to any of the given ones, in the order in which they were made. */

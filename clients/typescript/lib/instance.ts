@@ -119,6 +119,9 @@ export class Instance implements Context<unknown> {
   given: string | undefined
   /** The earliest event-time timer that this call has set, by key index. */
   readonly #firstTimers = new Map<number, bigint>()
+  /** For each call of the latest round, the functions that revert its changes to operator state. */
+  #reverts: (() => void)[][] = []
+  #round = 0n
   readonly #readers = new Map<Codec<unknown>, Codec<unknown>>()
 
   constructor(
@@ -213,6 +216,7 @@ export class Instance implements Context<unknown> {
     if (call.kind === CallKind.SPLITS && this.work.splits) return this.work.splits(this)
     if (call.kind === CallKind.POLL && this.work.poll) return this.work.poll(this)
     this.references.enter(call.round)
+    if (own.length) this.#beginChanges(call, own)
     if (call.kind === CallKind.OPEN) {
       this.subtask = call.open ?? this.subtask
       for (const [i, table] of own.entries()) table.load(column([this.subtask.operatorStates[i]]))
@@ -252,6 +256,17 @@ export class Instance implements Context<unknown> {
     this.running[0] = CLOSED
     this.#ofCall?.abort()
     await this.#hook("close")
+  }
+
+  /** Reverts the changes to operator state that the node has undone, and begins to note those of this call (rule S12). */
+  #beginChanges({ undoneCalls, round }: Call, tables: Table[]): void {
+    const undone = this.#reverts.splice(this.#reverts.length - undoneCalls).flat()
+    for (const revert of undone.reverse()) revert()
+    if (round !== this.#round) this.#reverts = []
+    this.#round = round
+    const reverts = round ? [] : undefined
+    if (reverts) this.#reverts.push(reverts)
+    for (const table of tables) table.reverts = reverts
   }
 
   #hook(name: "open" | "snapshot" | "close"): unknown {

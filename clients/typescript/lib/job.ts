@@ -90,7 +90,7 @@ export class Sink {
     }
     const settings = propertiesOf(options.settings, own)
     const plan = { jobName: name, steps, settings, maxParallelism, deadLetters, deadLetterRows, withdrawals: true, holds: true }
-    return { plan: Plan.fromPartial(plan), works }
+    return { plan: Plan.fromPartial({ ...plan, sortsKeys: true }), works }
   }
 }
 

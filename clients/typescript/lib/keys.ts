@@ -1,31 +1,57 @@
-import { refuse } from "./codecs.js"
+import { inspect } from "node:util"
+import { isPlain, refuse } from "./codecs.js"
 import type { Codec, Encoded } from "./columns.js"
-import { warnOnce } from "./copies.js"
+import { hidesContent } from "./copies.js"
 
 const MOST_SHAPES = 1024
+const WHOLE = { depth: Infinity, maxArrayLength: Infinity, maxStringLength: Infinity, breakLength: Infinity }
+
+/** Returns an equal key in which fields, the entries of maps and the elements of sets are sorted, and -0 is 0. */
+function sorted(part: unknown): unknown {
+  if (typeof part !== "object" || part === null) return part === 0 ? 0 : part
+  const prototype = Object.getPrototypeOf(part)
+  if (prototype === Array.prototype) return (part as unknown[]).map(sorted)
+  if (prototype === Set.prototype) return new Set(inOrder(part as Set<unknown>))
+  if (prototype === Map.prototype) return new Map(inOrder(part as Map<unknown, unknown>) as [unknown, unknown][])
+  if (hidesContent(prototype)) return part
+  const fields = Object.entries(part).sort(([a], [b]) => (a < b ? -1 : 1))
+  const copy = Object.fromEntries(fields.map(([name, field]) => [name, sorted(field)]))
+  return isPlain(part) ? copy : Object.setPrototypeOf(copy, prototype)
+}
+
+function inOrder(parts: Iterable<unknown>): unknown[] {
+  const printed = Array.from(parts, sorted).map((part) => ({ part, text: inspect(part, WHOLE) }))
+  return printed.sort((a, b) => (a.text < b.text ? -1 : 1)).map(({ part }) => part)
+}
+
+/** Encodes a key. With `sorts`, equal keys have the same bytes whatever the order of their fields (rule S35). */
+export function encodeKey<K>(type: Codec<K>, key: K, sorts: boolean): Encoded {
+  return (type.encodeKey ?? type.encode).call(type, sorts && type.type === "json" ? (sorted(key) as K) : key)
+}
 
 /**
- * Creates the encoder for a stream's keys. Keys are compared by their bytes, so the encoder warns about objects whose field order
- * varies.
+ * Creates the encoder for a stream's keys. Keys are compared by their bytes. So if the job does not sort their fields, the
+ * encoder refuses a key whose fields come in another order than before.
  */
-export function keyEncoder<K>(type: Codec<K>): (key: K) => Encoded {
+export function keyEncoder<K>(type: Codec<K>): (key: K, sorts: boolean) => Encoded {
   const orders = new Map<string, string>()
-  function watch(part: unknown): void {
+  function checkOrder(part: unknown, path: string): void {
     if (typeof part !== "object" || part === null || ArrayBuffer.isView(part)) return
-    Object.values(part).forEach(watch)
-    if (Array.isArray(part) || orders.size >= MOST_SHAPES) return
+    for (const [name, field] of Object.entries(part)) checkOrder(field, `${path}.${name}`)
+    if (Array.isArray(part)) return
     const names = Object.keys(part)
-    const [order, shape] = [names.join(", "), names.sort().join(", ")]
-    if (!orders.has(shape)) orders.set(shape, order)
-    if (orders.get(shape) === order) return
-    warnOnce(`keys with the fields ${shape} list them in different orders, and so count as different keys. Use one order`)
+    const [order, shape] = [names.join(", "), `${path} ${names.sort()}`]
+    if (!orders.has(shape) && orders.size < MOST_SHAPES) orders.set(shape, order)
+    if ((orders.get(shape) ?? order) === order) return
+    throw new TypeError(
+      `a key lists its fields as ${order}, but an earlier one as ${orders.get(shape)}. This job has stored its keys unsorted, ` +
+        "so the two would not share their state: build the key with one order in keyBy",
+    )
   }
-  return (key) => {
-    const encoded = (type.encodeKey ?? type.encode).call(
-      type,
-      Number.isNaN(key) ? refuse(key, "a key") : key === 0 ? (0 as K) : key,
-    ) // -0 is 0
-    if (type.type === "json") watch(key)
+  const hasOwnOrder = type.type === "json" && !("columns" in type)
+  return (key, sorts) => {
+    const encoded = encodeKey(type, Number.isNaN(key) ? refuse(key, "a key") : key === 0 ? (0 as K) : key, sorts) // -0 is 0
+    if (hasOwnOrder && !sorts) checkOrder(key, "")
     return encoded
   }
 }
@@ -36,26 +62,31 @@ export const keyTypeOf = (codec?: { type: string }) => (codec?.type === "json" ?
 /** The bytes that stand for a key that matches nothing in a join (docs/internals/protocol.md, 16.14). */
 export const NULL_KEY: Buffer = Buffer.from("ff6e756c6cfff87f", "hex")
 
-/** Returns the parts of a key that have no parts themselves. */
-function leaves(key: unknown): unknown[] {
-  if (typeof key !== "object" || key === null || ArrayBuffer.isView(key)) return [key]
-  return (key instanceof Map || key instanceof Set ? [...key.values()] : Object.values(key)).flatMap(leaves)
+/** Reports whether no part of a key is null. `visit` gets each part that has no parts itself, with its path. */
+function isComplete(key: unknown, path: string, visit: (part: unknown, path: string) => void): boolean {
+  if (typeof key !== "object" || key === null || ArrayBuffer.isView(key)) {
+    visit(key, path)
+    return key != null
+  }
+  const parts = key instanceof Map || key instanceof Set ? [...key.values()].entries() : Object.entries(key)
+  for (const [name, part] of parts) if (!isComplete(part, `${path}.${name}`, visit)) return false
+  return true
 }
 
 /**
  * Creates the check of a join's keys, which reports whether a key can have partners. As in SQL, a key that is null or has a null
- * part cannot. The check warns about keys that mix numbers and bigints, whose bytes differ even if they are equal.
+ * part cannot. The check refuses keys that mix numbers and bigints, whose bytes differ even if they are equal.
  */
-export function joinKeyCheck(): (key: unknown, type: string) => boolean {
-  let first: string[] | undefined
+export function joinKeyCheck(): (key: unknown, type: Codec<unknown>) => boolean {
+  const types = new Map<string, string>()
+  function compare(part: unknown, path: string): void {
+    if (!Number.isSafeInteger(typeof part === "bigint" ? Number(part) : part)) return
+    if (!types.has(path) && types.size < MOST_SHAPES) types.set(path, typeof part)
+    if ((types.get(path) ?? typeof part) === typeof part) return
+    throw new TypeError("the keys of a join mix numbers and bigints, which would not match if equal: use one type in keyBy")
+  }
   return (key, type) => {
-    if (type !== "json" && typeof key !== "object") return key !== undefined
-    const parts = leaves(key)
-    if (parts.some((part) => part == null)) return false
-    first ??= parts.map((part) => typeof part)
-    const mixes = (part: unknown, i: number) =>
-      typeof part === "number" ? first?.[i] === "bigint" : typeof part === "bigint" && first?.[i] === "number"
-    if (parts.some(mixes)) warnOnce("the keys of a join mix numbers and bigints, which may not match if equal. Use one type")
-    return true
+    if (type.type !== "json" && typeof key !== "object") return key !== undefined
+    return isComplete(key, "", "convert" in type ? () => {} : compare) // a row type gives each field one type
   }
 }

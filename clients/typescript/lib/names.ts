@@ -1,4 +1,5 @@
 // How the names of a record are compared with the fields of a row type. The nodes do the same for files (internal/rows/header.go).
+import { isDeepStrictEqual } from "node:util"
 import { warnOnce } from "./copies.js"
 
 type Members = Record<string, unknown>
@@ -8,7 +9,8 @@ const [SHORTEST, LONGEST] = [5, 100]
 const [WATCHED_ROWS, MOST_OTHERS, MOST_SHOWN, MOST_CACHED] = [1000, 64, 8, 1024]
 
 /** Returns the form in which "Customer Name", "customer_name" and "customerName" are equal. */
-const fold = (name: string) => name.replace(/[\s_.-]/g, "").toLowerCase()
+/** Returns a name without the case and the separators in which its spellings differ. */
+export const fold = (name: string) => name.replace(/[\s_.-]/g, "").toLowerCase()
 const wordsOf = (name: string): string[] => name.toLowerCase().match(/[\p{L}\p{N}]{4,}/gu) ?? []
 
 /** Counts the letters that must be inserted, deleted or replaced to turn a into b. */
@@ -42,6 +44,9 @@ export class FieldNames {
   /** The fields that no row has had, and that have not been reported. */
   readonly #missing: Set<string>
   readonly #others: string[] = []
+  /** The other spellings that have filled their field, and those that have occurred beside it with another value. */
+  readonly #filling = new Set<string>()
+  readonly #differing = new Set<string>()
   #watched = 0
 
   constructor(fields: string[]) {
@@ -53,16 +58,33 @@ export class FieldNames {
   /** Returns the members of an object by the names of their fields. An exact name wins over other spellings. */
   respelled(given: Members): Members {
     if (this.#missing.size > 0) this.#watch(given)
-    if (this.#fields.every((field) => Object.hasOwn(given, field))) return given
+    const names = Object.keys(given)
+    if (names.length === this.#fields.length && this.#fields.every((field) => Object.hasOwn(given, field))) return given
     let named = given
-    for (const name of Object.keys(given)) {
+    for (const name of names) {
       const field = this.#fieldOf(name)
-      if (field === null || Object.hasOwn(given, field)) continue
+      if (field === null || field === name || !this.#fills(name, field, given)) continue
       if (Object.hasOwn(named, field)) throw new TypeError(`two fields differ only in how the name ${field} is spelled`)
       if (named === given) named = { ...given }
       named[field] = given[name]
     }
     return named
+  }
+
+  /** Reports whether another spelling fills its field. It does not once the two have turned out to be different fields. */
+  #fills(name: string, field: string, given: Members): boolean {
+    const remember = (names: Set<string>) => names.size < MOST_CACHED && names.add(name)
+    if (!Object.hasOwn(given, field)) {
+      if (this.#differing.has(name)) return false
+      remember(this.#filling)
+      return true
+    }
+    if (isDeepStrictEqual(given[name], given[field])) return false
+    remember(this.#differing)
+    if (!this.#filling.has(name)) return false
+    const other = name.slice(0, LONGEST)
+    const found = `earlier records have filled ${field} from ${other}, which has turned out to be another field`
+    throw new TypeError(`${found}; declare ${other} as well, so that each name fills only its own field`)
   }
 
   /** Returns a hint at the member that an absent field may be meant for, or an empty text. */

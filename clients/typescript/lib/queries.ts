@@ -2,7 +2,7 @@ import { refuse, string } from "./codecs.js"
 import { type Codec, decode, pairs, toBuffer, unpack } from "./columns.js"
 import { access, type Environment } from "./environment.js"
 import { QueryRequest, StateKind } from "./generated/simple.js"
-import { keyEncoder } from "./keys.js"
+import { encodeKey } from "./keys.js"
 import { QueryNodes } from "./querynodes.js"
 import type { Declaration, MapState } from "./state.js"
 
@@ -65,8 +65,10 @@ export class QueryClient {
     if (spec.kind === StateKind.LIST) return this.#query(request, keyType, (data) => unpack<Buffer>(data).map(read))
     if (!mapKeys) return this.#query(request, keyType, read)
     const readMap = (data: Buffer) => new Map(pairs(unpack<Buffer>(data)).map(([k, v]) => [decode(mapKeys, k), read(v)]))
-    const entry = (key: unknown) =>
-      this.#query({ ...request, mapKey: toBuffer(mapKeys.encodeKey?.(key) ?? mapKeys.encode(key)) }, keyType, read)
+    const entry = (key: unknown) => {
+      const forms = formsOf(mapKeys, [key]).flat()
+      return this.#query({ ...request, mapKey: forms[0] }, keyType, read, forms)
+    }
     return Object.assign(this.#query(request, keyType, readMap), { entry })
   }
 
@@ -75,8 +77,13 @@ export class QueryClient {
     this.#nodes.close()
   }
 
-  #query<K, V>(request: QueryRequest, keyType: Codec<K>, read: (data: Buffer) => V): StateQuery<K, V> {
-    const encode = keyEncoder(keyType)
+  /** `mapKeys` has each form in which the request's map key may be stored. */
+  #query<K, V>(
+    request: QueryRequest,
+    keyType: Codec<K>,
+    read: (data: Buffer) => V,
+    mapKeys = [request.mapKey],
+  ): StateQuery<K, V> {
     const send = async (fields: Partial<QueryRequest>) => {
       const answer = await this.#nodes.send({ ...request, ...fields })
       const entries = answer.entries.map(({ key, value }) => ({
@@ -88,14 +95,28 @@ export class QueryClient {
       return { entries, next: answer.nextPageToken }
     }
     const getMany = async (given: Iterable<K>) => {
-      const keys = Array.from(given, (key) => toBuffer(encode(key)))
-      return keys.length ? (await send({ keys })).entries : []
+      const all = Array.from(given, (key) => (key === 0 ? (0 as K) : key)) // -0 is 0
+      let best: QueryEntry<K, V>[] = []
+      for (const form of formsOf(keyType, all).flatMap((keys) => mapKeys.map((mapKey) => ({ keys, mapKey })))) {
+        if (best.filter((entry) => entry.found).length === all.length) break
+        const { entries } = await send(form)
+        if (best.length && !entries.some((entry, i) => entry.found && !best[i]?.found)) continue
+        best = entries.map((entry, i) => (!entry.found && best[i]?.found ? (best[i] as QueryEntry<K, V>) : entry))
+      }
+      return best
     }
     return {
       get: async (key) => (await getMany([key]))[0] as QueryEntry<K, V>,
       getMany,
       page: (pageToken = "", pageSize = 0) => send({ pageToken, pageSize }),
-      live: () => this.#query({ ...request, live: true }, keyType, read),
+      live: () => this.#query({ ...request, live: true }, keyType, read, mapKeys),
     }
   }
+}
+
+/** Encodes keys with sorted fields and, if that differs, as jobs have them that began on release 0.6.0 (rule S35). */
+function formsOf<K>(type: Codec<K>, keys: K[]): Buffer[][] {
+  const encode = (sorts: boolean) => keys.map((key) => toBuffer(encodeKey(type, key, sorts)))
+  const [sorted, unsorted] = [encode(true), encode(false)]
+  return sorted.every((key, i) => unsorted[i]?.equals(key)) ? [sorted] : [sorted, unsorted]
 }

@@ -6,7 +6,7 @@ import { warnOnce } from "./copies.js"
 import { type CursorSource, cursorWork } from "./cursors.js"
 import { type FileSourceOptions, fileSource } from "./files.js"
 import { propertiesOf, type SourceFormat } from "./formats.js"
-import { behind, placed, Tap, Vertex } from "./graph.js"
+import { behind, feedsRows, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Work } from "./instance.js"
 import { type KafkaMessage, type KafkaSourceOptions, kafkaSource, message } from "./kafka.js"
 import type { OperatorOptions } from "./options.js"
@@ -82,16 +82,23 @@ const nullText: Codec<boolean> = {
 const isTombstone = ({ cells, row }: Instance, codec: Codec<unknown>): boolean =>
   cells.values.isNull(row) || ("partial" in codec && !("nullable" in codec) && cells.values.read(nullText, row))
 
-/** Leaves out a tombstone. Among changes, it only repeats the delete before it. */
-function leaveOut(codec: Codec<unknown>): undefined {
-  if (!changedRows(codec)) warnOnce("a source leaves out tombstones; to get them, give it a function as its format")
+/** Leaves out a tombstone, or fails it if its row would stay. Among changes, it only repeats the delete before it. */
+function leaveOut(source: Vertex, codec: Codec<unknown>): undefined {
+  if (changedRows(codec)) return
+  if (feedsRows(source)) {
+    throw new UnreadableRow(
+      "the record is a tombstone, so a row that the job keeps by key would stay; turn it into a delete with a function as the " +
+        "source's format, or call asEvents() after the source to leave tombstones out",
+    )
+  }
+  warnOnce("a source leaves out tombstones; to get them, give it a function as its format")
 }
 
 /** Passes the rows of a source to the downstream functions, dropping tombstones. */
 function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   const read = (at: Instance, tap: Tap<T>) => {
     const data = at.cells.values.bytes(at.row)
-    return data && !isTombstone(at, codec) ? tap.put(readRow(codec, data), at) : leaveOut(codec)
+    return data && !isTombstone(at, codec) ? tap.put(readRow(codec, data), at) : leaveOut(source, codec)
   }
   return behind(source, read, codec)
 }
@@ -100,7 +107,7 @@ function rowsOf<T>(source: Vertex, codec: Codec<T>): Tap<T> {
 function withoutTombstones<T>(source: Vertex, codec: Codec<T>): Tap<T> {
   const values = valuesOf(source, codec)
   const { record } = values.vertex.work as Work
-  values.vertex.work = { record: (at) => (isTombstone(at, codec) ? leaveOut(codec) : record?.(at)) }
+  values.vertex.work = { record: (at) => (isTombstone(at, codec) ? leaveOut(source, codec) : record?.(at)) }
   return values
 }
 
@@ -162,7 +169,7 @@ export function fromValues<T>(
 }
 
 /**
- * Returns the rows of files. The nodes read each file once. Files have no order, so a source without `watch` holds event time
+ * Returns the rows of files. The nodes read each row once. Files have no order, so a source without `watch` holds event time
  * back until the source ends. To let time advance earlier, give `eventTime` an option other than `column` and `timestamp`.
  */
 export function fromFiles<T>(options: FileSourceOptions<T> & { eventTime?: RowTime<NoInfer<T>> }): Stream<T> {

@@ -1,6 +1,8 @@
 import { duration, refuse } from "./codecs.js"
 import { Cells, type Codec, decode, pairs, toBuffer, unpack } from "./columns.js"
 import { type Column, type Found, StateKind as Kind, Operation, State } from "./generated/simple.js"
+import { keeping } from "./kept.js"
+import { encodeKey } from "./keys.js"
 import { type Change, checkSize, STATE_BYTES } from "./reply.js"
 import { schemaOfMap, schemaText } from "./schemas.js"
 
@@ -88,6 +90,8 @@ export class Table {
    */
   leftOut = new Set<number>()
   ask?: (key: number, mapKey?: Buffer) => Found | undefined
+  /** For operator state, collects the functions that revert the changes of the current call (rule S12). */
+  reverts?: (() => void)[]
   #given = new Cells()
   #contents: unknown[] = []
 
@@ -122,6 +126,8 @@ export class Table {
   /** Replaces the content with a value, or with an empty list or map. Earlier changes need not be sent. */
   replace(content: unknown, value: Buffer | null): void {
     const key = this.key()
+    const before = this.#contents[key]
+    this.reverts?.push(() => this.#contents.fill(before))
     this.#contents[key] = content
     this.changes[key] = [{ key, operation: Operation.SET, value }]
   }
@@ -151,8 +157,9 @@ function declare<T, S>(kind: Kind, codec: Codec<T>, options: StateOptions<T>, op
   // Each value begins with its version if, and only if, the state has migrations.
   const prefix = Object.keys(migrates).length ? Buffer.alloc(4) : undefined
   prefix?.writeUInt32LE(version)
+  const kept = keeping(codec)
   const write = (value: T) => {
-    const data = toBuffer(codec.encode(value))
+    const data = toBuffer(kept.encode(value))
     checkSize(data.length, STATE_BYTES)
     return prefix ? Buffer.concat([prefix, data]) : data
   }
@@ -188,7 +195,9 @@ function openList<T>(...[table, write, read]: Parameters<Opener<T, unknown>>): L
     return list.all
   }
   const add = (data: Buffer) => {
-    known().all.push(data)
+    const { all } = known()
+    all.push(data)
+    table.reverts?.push(() => all.pop())
     table.log(Operation.ADD, data)
   }
   const replace = (all: Buffer[]) => {
@@ -240,12 +249,19 @@ function openMap<K, V>(keys: Codec<K>, ...[table, write, read]: Parameters<Opene
     }
     return all.get(name)
   }
-  const [nameOf, bytesOf] = [
-    (key: K) => toBuffer(keys.encodeKey?.(key) ?? keys.encode(key)).toString("latin1"),
-    (name: string) => Buffer.from(name, "latin1"),
-  ]
+  const bytesOf = (name: string) => Buffer.from(name, "latin1")
+  const nameOf = (key: K) => {
+    const name = toBuffer(encodeKey(keys, key, true)).toString("latin1")
+    if (keys.type !== "json") return name
+    const unsorted = toBuffer(encodeKey(keys, key, false)).toString("latin1") // as release 0.6.0 stored it
+    return unsorted !== name && entry(unsorted) ? unsorted : name
+  }
   const sorted = () => [...entries()].sort(([a], [b]) => (a < b ? -1 : 1))
   const put = (name: string, data: Buffer | null) => {
+    if (table.reverts) {
+      const before = entry(name) ?? null
+      table.reverts.push(() => note(name, before))
+    }
     note(name, data)
     table.log(Operation.PUT, data, bytesOf(name))
   }

@@ -2,7 +2,7 @@ import { inspect } from "node:util"
 import { accumulating, canAccumulate } from "./accumulators.js"
 import { type AsyncFunction, type AsyncOptions, asyncStep } from "./asynccalls.js"
 import { type BuiltInCall, type Ranked, ranked, type SortOrder, sortField } from "./builtins.js"
-import { type Change, type Changed, changedRows } from "./changes.js"
+import { asDelete, asInsert, type Change, type Changed, changedRows, replacesRow } from "./changes.js"
 import { duration, float64, integer, refuse, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, pack, toBuffer, unpack } from "./columns.js"
 import { type Committed, committedWork } from "./committed.js"
@@ -10,10 +10,11 @@ import { type ConnectorSinkOptions, connectorRecord, connectorSink } from "./con
 import { fileSink } from "./files.js"
 import { interval, propertiesOf, type SinkFormat } from "./formats.js"
 import { Aggregate as Builtin, type DeepPartial, FunctionKind, Partitioning, type Step } from "./generated/simple.js"
-import { after, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
+import { after, areEvents, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
+import { keeping } from "./kept.js"
 import { joinKeyCheck, keyEncoder, keyTypeOf, NULL_KEY } from "./keys.js"
 import type { FileSinkOptions, KafkaSinkOptions, OperatorOptions, RecordErrorAction } from "./options.js"
 import { type PostgresSinkOptions, postgresSink } from "./postgres.js"
@@ -37,11 +38,11 @@ export const sideOutput = <T>(codec: Codec<T> = anything): SideOutput<T> => ({ c
 type Route<K, T> = {
   partitioning?: Partitioning
   key?: Codec<K>
-  mark?(row: Row, value: T, side?: JoinSide): void
+  mark?(row: Row, value: T, at: Instance, side?: JoinSide): void
 }
 
 /** One input of a join. An outer side emits its values that have no partner. */
-type JoinSide = { outer: boolean; canMatch(key: unknown, type: string): boolean }
+type JoinSide = { outer: boolean; canMatch(key: unknown, type: Codec<unknown>): boolean }
 
 /** A result of an outer join. */
 type Joined<K, L, R> = { key: K; left: L; right: R }
@@ -165,7 +166,7 @@ export class Flow<K, T> {
       const complete = write ?? (tap.given === this.codec ? undefined : encodeWith(this.codec))
       tap.add((value, at) => {
         const row: Row = { cause: at.row, value: undefined, key: undefined, timestamp: at.assigned }
-        mark?.(row, value, side)
+        mark?.(row, value, at, side)
         if (row.key === NULL_KEY && !side?.outer) return
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
@@ -192,16 +193,41 @@ export class Stream<T> extends Flow<undefined, T> {
     )
   }
 
-  /** Keeps the values for which `f` returns true. */
+  /**
+   * Keeps the values for which `f` returns true. Of a stream of changes, it keeps the matching rows. Deletes pass without a call.
+   * If `f` rejects an update, and also rejects the new row as an insert, the update becomes a delete. That does not hold after
+   * {@link asEvents}.
+   */
   filter<S extends T>(f: (value: T) => value is S, options?: FunctionOptions): Stream<S>
   filter(f: (value: T) => unknown, options?: FunctionOptions): Stream<T>
   filter(f: (value: T) => unknown, options: FunctionOptions = {}): Stream<T> {
-    return this.#then(
+    const mayBeChanges = !!changedRows(this.codec) || this.codec.type === anything.type
+    const ofRows = mayBeChanges && !this.taps.every((tap) => areEvents(tap.vertex, tap.functions))
+    const passRow = (change: T & Change<unknown>, at: Instance, next: Tap<T>): Pending => {
+      if (change.op === "d") return next.put(change, at)
+      const rejected = () => after(f(asInsert(change)), (belongs) => (belongs ? undefined : next.put(asDelete(change), at)))
+      return after(f(change), (keep) => (keep ? next.put(change, at) : rejected()))
+    }
+    const kept = this.#then<T>(
       FunctionKind.FILTER,
       { name: f.name || "filter", ...options },
-      (value, at, next) => after(f(value), (keep) => (keep ? next.put(value, at) : undefined)),
+      (value, at, next) =>
+        ofRows && replacesRow(value)
+          ? passRow(value, at, next)
+          : after(f(value), (keep) => (keep ? next.put(value, at) : undefined)),
       this.codec,
     )
+    // A delete that the filter has made is not the input of the call.
+    if (ofRows) for (const tap of kept.taps) tap.given = undefined
+    return kept
+  }
+
+  /**
+   * Declares that each value is an event of its own, and does not update or delete a row. After this call, a filter only drops
+   * values, and windows, joins and rolling aggregates accept changes.
+   */
+  asEvents(): Stream<T> {
+    return this.#then(FunctionKind.EVENTS, { name: "asEvents" }, (value, at, next) => next.put(value, at), this.codec)
   }
 
   /** Emits any number of results for each value. */
@@ -258,9 +284,9 @@ export class Stream<T> extends Flow<undefined, T> {
   ): KeyedStream<NoInfer<K>, T> {
     const { type = string as Codec<K>, coPartitioned } = options
     const encode = keyEncoder(type)
-    const mark = (row: Row, value: T, side?: JoinSide) => {
+    const mark = (row: Row, value: T, at: Instance, side?: JoinSide) => {
       const key = f(value) as K
-      row.key = !side || side.canMatch(key, type.type) ? encode(key) : NULL_KEY
+      row.key = !side || side.canMatch(key, type) ? encode(key, at.subtask.sortsKeys) : NULL_KEY
     }
     const partitioning = coPartitioned ? Partitioning.CO_PARTITIONED : Partitioning.BY_KEY
     return new KeyedStream(this.taps, this.codec, { partitioning, key: type, mark })
@@ -372,7 +398,8 @@ export class Stream<T> extends Flow<undefined, T> {
 
   /** Writes a row for each value using any of the nodes' connectors, exactly once. A field that is undefined is absent. */
   toConnector<R>(this: Stream<R>, options: ConnectorSinkOptions<NoInfer<R>>): Sink {
-    return this.#sink(options, { connectorSink: connectorSink(options, !!changedRows(this.codec)) }, connectorRecord(options))
+    const getsChanges = !!changedRows(this.codec)
+    return this.#sink(options, { connectorSink: connectorSink(options, getsChanges) }, connectorRecord(options, getsChanges))
   }
 
   /**
@@ -408,7 +435,7 @@ export class Stream<T> extends Flow<undefined, T> {
     const taps = before.map((tap) => {
       const next = new Tap<R>(tap.vertex, same && tap.given)
       next.emitter = tap.vertex.joined.push(options.name ?? "function")
-      next.functions = [...new Set([...tap.functions, kind])]
+      next.functions = [...tap.functions, kind]
       next.revisions = tap.revisions
       tap.add((value, at) => {
         at.running[0] = next.emitter
@@ -482,9 +509,10 @@ export class KeyedStream<K, T> extends Flow<K, T> {
     const counted = windows.late ? this.codec : { ...this.codec, encode: () => "" }
     const aggregate = <A, V>(
       f: Aggregate<T, A, V>,
-      codec: Codec<A> = anything,
+      declared: Codec<A> = anything,
       kind = "aggregate",
     ): Stream<WindowResult<K, V>> => {
+      const codec = keeping(declared)
       const addAll = (held: A, all: T[]) => all.reduce((sum, one) => f.add(sum, one), held)
       const merges = "gap" in windows || ("slide" in windows && (windows.slide ?? 0) > 0)
       const added = (list: Buffer | null, { cells, references, row }: Instance) => {

@@ -230,7 +230,7 @@ export class TestRun {
       const names = specs.map((spec) => spec.name).join(", ") || "none"
       throw new Error(`the operator "${uid}" has no keyed state "${name}"; it has ${names}`)
     }
-    const live = this.#live(step, idOf(step, { key: toBuffer(keyEncoder(keyType)(key)) }), index)
+    const live = this.#live(step, idOf(step, { key: toBuffer(keyEncoder(keyType)(key, true)) }), index)
     if (mapKeys) return new Map(live.map(({ mapKey, value }) => [decode(mapKeys, mapKey as Buffer), read(value)])) as V
     const values = live.map(({ value }) => read(value))
     return (specs[index]?.kind === StateKind.LIST ? values : values[0]) as V | undefined
@@ -273,7 +273,7 @@ export class TestRun {
     for (const [step, work] of this.job.works.entries()) {
       if (!work) continue
       const { jobName } = this.job.plan
-      const open = { jobName, parallelism: 1, restored: !!saved, operatorStates: saved?.[step] }
+      const open = { jobName, parallelism: 1, restored: !!saved, operatorStates: saved?.[step], sortsKeys: true }
       this.#instances.set(step, new Instance(work, isOn("object-reuse", this.job.plan.settings)))
       await this.#instances.get(step)?.execute(Call.fromPartial({ kind: CallKind.OPEN, open }))
     }

@@ -98,3 +98,47 @@ test("a batch that comes again waits for the call that still has it", async () =
   assert.deepEqual(events, ["a,b x/0,x/2", "aborted: true", "a,b x/0,x/2", "aborted: false"])
   assert.deepEqual(rejections, [{ index: 1, reason: "rude" }])
 })
+
+test("a page that would be read again for ever suspends the job", async () => {
+  const suspends = async (page: hf.Page<number>) => {
+    const source = hf.fromCursor({ read: () => page })
+    const { works } = source.print().job({ name: "test" })
+    const poll = { split: "all", cursor: Buffer.from("same"), limit: 1 }
+    const [answer] = await new Instance(works[0] as Work).answer(Call.fromPartial({ kind: CallKind.POLL, poll }))
+    return answer?.failure?.unreadable ?? false
+  }
+  assert.equal(await suspends({ values: [1] }), true)
+  assert.equal(await suspends({ values: [1], cursor: "same" }), true)
+  assert.equal(await suspends({ values: [1], cursor: "next" }), false)
+  assert.equal(await suspends({ values: [1], end: true }), false)
+  assert.equal(await suspends({ values: [] }), false)
+})
+
+test("the changes of undone calls leave operator state", async () => {
+  const states = { seen: hf.operatorList(hf.string), last: hf.broadcastMap(hf.string, hf.string) }
+  const record = (at: Instance) => {
+    const [{ seen, last }, value] = [at.states as hf.States<typeof states>, at.cells.values.read(hf.string, at.row)]
+    if (value === "clear") for (const state of [seen, last]) state.clear()
+    seen.add(value)
+    last.set("last", value)
+    last.set(value, "seen")
+    return undefined
+  }
+  const instance = new Instance({ states, record })
+  await instance.execute(Call.fromPartial({ kind: CallKind.OPEN, open: {} }))
+  const calls = [
+    ["a", 1n, 0],
+    ["b", 2n, 0],
+    ["clear", 2n, 0],
+    ["c", 3n, 2],
+    ["d", 4n, 0],
+  ] as const
+  for (const [value, round, undoneCalls] of calls) {
+    await instance.execute(
+      Call.fromPartial({ kind: CallKind.RECORDS, records: { count: 1, values: column([value]) }, round, undoneCalls }),
+    )
+  }
+  await instance.execute(Call.fromPartial({ kind: CallKind.SNAPSHOT, undoneCalls: 1 }))
+  const { seen, last } = instance.states as hf.States<typeof states>
+  assert.deepEqual([seen.get(), last.entries().join(" ")], [["a", "c"], "a,seen c,seen last,c"])
+})

@@ -282,7 +282,7 @@ describe("connectors", { concurrency: 4 }, () => {
       running.push(start("new"))
       await until(() => log.some((text) => /stand(s|ing) by/.test(text)))
       for (const text of "abcd") {
-        writeFileSync(`${path}/.next`, text)
+        writeFileSync(`${path}/.next`, `${text}\n`)
         renameSync(`${path}/.next`, `${path}/${text}`)
         await until(() => got.has(text))
         assert.equal(got.get(text), "new")

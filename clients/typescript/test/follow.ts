@@ -8,7 +8,9 @@ const Account = row({ id: integer, n: integer, notes: nullable(string) })
 const typed = fromPostgres({ ...database, table: "accounts", type: Account, uid: "typed" })
 const untyped = fromPostgres({ ...database, table: "accounts", uid: "untyped" })
 const second = untyped.toPostgres({ ...database, table: "untyped", key: "id", uid: "to-untyped" })
-const forWarnings = typed
+const low = typed.filter((change) => change.after?.n === 0).toPostgres({ ...database, table: "low", key: "id", uid: "to-low" })
+const total = typed
+  .asEvents()
   .filter((change) => (change.after?.n ?? 0) > 0)
   .map((change) => change.after?.n ?? 0)
   .keyBy((n) => n, { type: integer })
@@ -16,5 +18,5 @@ const forWarnings = typed
   .print()
 
 await main(
-  typed.toPostgres({ ...database, table: "typed", key: "id", uid: "to-typed" }).job({ name: "follow" }, second, forWarnings),
+  typed.toPostgres({ ...database, table: "typed", key: "id", uid: "to-typed" }).job({ name: "follow" }, second, low, total),
 )

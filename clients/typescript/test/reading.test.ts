@@ -14,7 +14,11 @@ interface Case {
 }
 
 const file = readFileSync(new URL("../../conformance/reading.json", import.meta.url), "utf8")
-const table: { cases: Case[]; untyped: { json: string; id: string }[] } = JSON.parse(file)
+const table: {
+  cases: Case[]
+  series: { name: string; json: string[]; gives: string[] }[]
+  untyped: { json: string; id: string }[]
+} = JSON.parse(file)
 const kafka = { bootstrapServers: "unused", topics: "topic" }
 const { int64, optional } = hf
 
@@ -62,6 +66,16 @@ test("row types follow the table, as a codec and in a format", async (t) => {
     assert.equal(await resultOf(hf.fromKafka({ ...kafka, format: hf.jsonLines(saleType()) }), json), want, name)
     const warnings = warn.mock.calls.map((call) => call.arguments[0]).join()
     for (const word of near) assert.ok(warnings.includes(`"${word}"`), `${name}: no warning names ${word}`)
+  }
+})
+
+test("a row type tells fields apart", async (t) => {
+  t.mock.method(process, "emitWarning", () => {})
+  for (const { name, json, gives } of table.series) {
+    const format = saleType()
+    for (const [i, record] of json.entries()) {
+      assert.equal(await resultOf(hf.fromKafka({ ...kafka, format }), record), gives[i], name)
+    }
   }
 })
 

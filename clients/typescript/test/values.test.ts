@@ -2,10 +2,11 @@ import assert from "node:assert/strict"
 import { once } from "node:events"
 import { test } from "node:test"
 import * as hf from "holdfast"
-import { decode, toBuffer } from "../dist/columns.js"
+import { column, decode, pack, toBuffer } from "../dist/columns.js"
 import { copy } from "../dist/copies.js"
 import { isOn } from "../dist/environment.js"
-import { keyEncoder } from "../dist/keys.js"
+import { joinKeyCheck, keyEncoder } from "../dist/keys.js"
+import { Table } from "../dist/state.js"
 
 async function warning(cause: () => unknown): Promise<string> {
   const warned = once(process, "warning")
@@ -67,9 +68,34 @@ test("what cannot be copied or stored whole is reported by its class", async () 
   const account = new Account()
   assert.match(await warning(() => assert.equal(copy([account])[0], account)), /a Account cannot be copied/)
   class Counts extends Map {}
-  assert.match(await warning(() => hf.structured(Counts).encode(new Counts())), /a Counts arrives with only its public fields/)
+  assert.throws(() => hf.structured(Counts).encode(new Counts()), /a Counts would lose its private content/)
+  assert.throws(() => hf.structured(Account).encode(account), /a Account would lose its private content/)
   class Path extends Array {}
-  assert.match(await warning(() => hf.structured().encode(new Path())), /a Path arrives as a plain Array/)
+  assert.throws(() => hf.structured().encode(new Path()), /a Path would arrive as a plain Array/)
+})
+
+test("a row in state comes back equal, or is refused", () => {
+  const fields = {
+    n: hf.integer,
+    at: hf.optional(hf.timestamp),
+    raw: hf.optional(hf.bytes),
+    tags: hf.optional(hf.array(hf.string)),
+  }
+  for (const codec of [hf.row(fields), hf.row({ ...fields, more: hf.optional(hf.anyJson) })] as hf.Codec<unknown>[]) {
+    const declared = hf.value(codec)
+    const state = declared.open(new Table(declared.spec, () => 0))
+    const fitting = { n: 1, at: new Date(5), raw: Buffer.from("a"), tags: ["a"] }
+    state.set(fitting)
+    assert.deepEqual(state.get(), fitting)
+    assert.throws(() => state.set({ n: 1, visits: 5 }), /in the field visits: the row type does not declare the field/)
+    assert.throws(() => state.set({ n: "1" }), /in the field n: '1' would come back from state as 1/)
+    assert.throws(() => state.set({ n: 1, tags: [1] }), /in the field tags: 1 would come back/)
+    assert.throws(() => state.set(Object.assign(new Point([]), { n: 1 })), /Point .* would come back/)
+    for (const more of [new Set(["a"]), new Map([[1, 2]]), new Date(0), 5n, Number.NaN, [undefined], { raw: Buffer.from("a") }]) {
+      assert.throws(() => state.set({ n: 1, more }), /in the field more: /)
+    }
+    assert.deepEqual(state.get(), fitting)
+  }
 })
 
 test("a refusal names the field", () => {
@@ -83,13 +109,57 @@ test("a refusal names the field", () => {
 test("an object without a prototype comes back without one, and as a key has the bytes of any object", () => {
   const [codec, words] = [hf.structured<object>(), Object.assign(Object.create(null), { a: 1n })]
   assert.deepEqual(decode(codec, toBuffer(codec.encode(words))), words)
-  assert.equal(keyEncoder(codec)(words), codec.encode({ a: 1n }))
+  assert.equal(keyEncoder(codec)(words, false), codec.encode({ a: 1n }))
 })
 
-test("keys whose fields come in two orders are reported", async () => {
+test("equal keys have the same bytes", () => {
+  const encode = keyEncoder(hf.structured<unknown>(Point))
+  const pairs = [
+    [
+      { shop: { id: 1, country: "de" }, all: [{ b: 1, a: -0 }] },
+      { all: [{ a: 0, b: 1 }], shop: { country: "de", id: 1 } },
+    ],
+    [new Set([{ b: 1, a: 2 }, "x"]), new Set(["x", { a: 2, b: 1 }])],
+    [new Map(Object.entries({ b: 1, a: 2 })), new Map(Object.entries({ a: 2, b: 1 }))],
+    [Object.assign(new Point([1]), { b: 1, a: new Date(1) }), Object.assign(new Point([1]), { a: new Date(1), b: 1 })],
+  ]
+  for (const [one, other] of pairs) assert.equal(encode(one, true), encode(other, true))
+  assert.notEqual(encode([1, 2], true), encode([2, 1], true))
+  assert.equal(keyEncoder(hf.row({ shop: hf.integer, item: hf.integer }))({ item: 2, shop: 1 }, true), '{"shop":1,"item":2}')
+})
+
+test("a job with unsorted keys keeps their bytes, and refuses a second order", () => {
   const encode = keyEncoder(hf.json<object>())
-  encode({ shop: 1, item: 2 })
-  assert.match(await warning(() => encode({ item: 2, shop: 1 })), /keys with the fields item, shop list them in different orders/)
+  assert.equal(encode({ shop: 1, item: { item: 2, shop: 1 } }, false), '{"shop":1,"item":{"item":2,"shop":1}}')
+  assert.throws(
+    () => encode({ item: 2, shop: 1 }, false),
+    /a key lists its fields as item, shop, but an earlier one as shop, item/,
+  )
+})
+
+test("equal keys of a map share their entry, and an entry that was stored unsorted is found", () => {
+  const declared = hf.map(hf.json<object>(), hf.string)
+  const table = new Table(declared.spec, () => 0)
+  table.load(column([pack(['{"b":1,"a":1}', "old"].map(toBuffer))]))
+  const state = declared.open(table)
+  state.set({ b: 1, a: 1 }, `${state.get({ b: 1, a: 1 })} and new`)
+  state.set({ b: 2, a: 2 }, "first")
+  state.set({ a: 2, b: 2 }, "second")
+  assert.deepEqual(
+    state.entries().map(([, text]) => text),
+    ["second", "old and new"],
+  )
+})
+
+test("a join refuses a bigint where it has had a number that could be equal", () => {
+  const [canMatch, type] = [joinKeyCheck(), hf.structured<unknown>()]
+  for (const key of [
+    { id: 1, n: 1n },
+    { n: 2n, id: 2 },
+    { id: 2n ** 60n, n: 1.5 },
+  ])
+    assert.ok(canMatch(key, type))
+  assert.throws(() => canMatch({ id: 1n, n: 1n }, type), /mix numbers and bigints/)
 })
 
 test("object reuse is set by the program, a variable or the file", () => {

@@ -84,6 +84,7 @@ const environmentHelp = `A flag takes precedence over a variable.
                            --from-savepoint and the flags that belong to it
   HOLDFAST_FRESH, HOLDFAST_REPLACES_GENERATION, HOLDFAST_DROP_STATES
                            --fresh, --replaces and --allow-drop
+  HOLDFAST_KEEP_OUTPUT     --keep-output
   HOLDFAST_READY_FILE      a file for each process, if this or
                            HOLDFAST_READY_ADDRESS is set: run itself answers
                            there once all of them are ready

@@ -56,8 +56,13 @@ func (r *rig) number(sql string) int {
 // awaitCopy waits until EXCEPT finds no difference between the table accounts and a copy.
 func (r *rig) awaitCopy(table string) {
 	r.t.Helper()
+	r.awaitSameRows("accounts", table)
+}
+
+func (r *rig) awaitSameRows(original, table string) {
+	r.t.Helper()
 	const text = "SELECT t::text FROM "
-	difference := fmt.Sprintf("SELECT left(d::text, 200) FROM ((%saccounts t EXCEPT %[1]s%s t) UNION ALL (%[1]s%[2]s t EXCEPT %[1]saccounts t)) d LIMIT 5", text, table)
+	difference := fmt.Sprintf("SELECT left(d::text, 200) FROM ((%s%s t EXCEPT %[1]s%[3]s t) UNION ALL (%[1]s%[3]s t EXCEPT %[1]s%[2]s t)) d LIMIT 5", text, original, table)
 	r.cluster.Until("the table "+table+" to equal its original", func() error {
 		if rows := r.db.Query(r.t, difference); len(rows) > 0 {
 			return fmt.Errorf("only one of them has %q", rows)
@@ -235,20 +240,14 @@ func TestFollow_InEachLanguage(t *testing.T) {
 				r.command = command(t)
 			}
 			r.db.Query(t, accountTables+"INSERT INTO accounts (notes) SELECT CASE WHEN i > 1 THEN "+toast+" END FROM generate_series(1, 5) i")
-			program := r.start()
+			r.db.Query(t, "CREATE TABLE low (LIKE typed INCLUDING ALL)")
+			r.start()
 			for _, sql := range []string{"", `UPDATE accounts SET n = 1 WHERE id < 3; DELETE FROM accounts WHERE id = 3; UPDATE accounts SET id = 9 WHERE id = 4;
-				UPDATE accounts SET notes = NULL WHERE id = 5; INSERT INTO accounts (notes) VALUES ('new')`} {
+				UPDATE accounts SET notes = NULL WHERE id = 5; INSERT INTO accounts (notes) VALUES ('new')`, "UPDATE accounts SET n = 0 WHERE id = 2"} {
 				r.db.Query(t, sql)
 				r.awaitCopy("typed")
 				r.awaitCopy("untyped")
-			}
-			description := r.cluster.CommandLine().Must("describe", jobName)
-			for _, warning := range []string{"The filter in ", "gets no former row", "The rolling aggregate total "} {
-				for _, text := range []string{program.Log(), description} {
-					if n := strings.Count(text, warning); n != 1 {
-						t.Errorf("%d sinks have the warning %q, want only the sink that prints:\n%s", n, warning, text)
-					}
-				}
+				r.awaitSameRows("(SELECT * FROM accounts WHERE n = 0)", "low")
 			}
 		})
 	}
@@ -336,6 +335,7 @@ func TestFollow_Refusals(t *testing.T) {
 	r.db.Query(t, accountTables+"DROP TABLE accounts")
 	for shape, want := range map[string]string{
 		"copy": `has no table "accounts"`, "window": "would count the updates and deletes", "rebalance": "an older change of a row could overwrite",
+		"sum": "would count each update",
 	} {
 		r.command.Env = []string{"FOLLOW=" + shape}
 		r.release++

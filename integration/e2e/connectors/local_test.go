@@ -116,8 +116,11 @@ func TestRunLocal_ABugAndAFreshStart(t *testing.T) {
 	if out, code := run("row['n']"); code != 0 || strings.Contains(out, warning) {
 		t.Errorf("want the fixed program to finish without a warning, got %d:\n%s", code, out)
 	}
-	if out, code := run("row['n']", "--fresh"); code != 0 || !strings.Contains(out, warning) {
-		t.Errorf("want a fresh start to warn, got %d:\n%s", code, out)
+	if out, code := run("row['n']", "--fresh"); code == 0 || !strings.Contains(out, "has earlier output") {
+		t.Errorf("want a fresh start to be refused, got %d:\n%s", code, out)
+	}
+	if out, code := run("row['n']", "--fresh", "--keep-output"); code != 0 || !strings.Contains(out, warning) {
+		t.Errorf("want a fresh start that keeps the output to warn, got %d:\n%s", code, out)
 	}
 }
 
@@ -173,7 +176,7 @@ class Sale:
     day: str
     amount: int | None
 
-@hf.windowed(hf.TumblingEventTimeWindows.of(timedelta(days=1), time_zone="America/New_York"), count=hf.Count())
+@hf.windowed(hf.TumblingEventTimeWindows.of(timedelta(days=1)), count=hf.Count())
 def daily(key, window, count):
     return {"count": count}
 
@@ -183,7 +186,7 @@ sales.key_by(lambda sale: 1).process(daily, uid="daily").sink_to(hf.FileSink("ou
 env.execute("daily")
 `)
 	_, summary, _ := strings.Cut(out, "the job daily is FINISHED")
-	for _, want := range []string{"2 from sales", "1 to counts", `no column "amount"`, "America/New_York"} {
+	for _, want := range []string{"2 from sales", "1 to counts", `no column "amount"`} {
 		if code != 0 || !strings.Contains(summary, want) {
 			t.Fatalf("want the exit code 0 and %q at the end, got %d:\n%s", want, code, out)
 		}

@@ -74,7 +74,7 @@ func TestMemory_NoQueryEndsASmallNode(t *testing.T) {
 	r := newRigWith(t, harness.Options{Size: 1, DataLimit: smallNode, Files: true})
 	r.db.Query(t, fmt.Sprintf("%s; CREATE TABLE numbers (n int PRIMARY KEY); INSERT INTO numbers SELECT generate_series(1, %d)", sales, hungryRows))
 	file := strings.TrimPrefix(r.cluster.FilesDir(), "file://") + "/numbers.csv"
-	require.NoError(t, os.WriteFile(file, []byte("n\n"+strings.Join(r.db.Query(t, "TABLE numbers"), "\n")), 0o644))
+	require.NoError(t, os.WriteFile(file, []byte("n\n"+strings.Join(r.db.Query(t, "TABLE numbers"), "\n")+"\n"), 0o644))
 	r.submit("totals", salesScript)
 	r.outlive("wide", expand("SELECT {repeat('x', 16000000 - n - #) AS c#} FROM numbers", 100), 1)
 	r.outlive("paths", `SELECT max(length(v)) FROM (

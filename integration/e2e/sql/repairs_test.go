@@ -96,6 +96,7 @@ func TestRepair_LeavesTheTargetOfAnInsertToTheUser(t *testing.T) {
 	r.change("ALTER TABLE sales RENAME amount TO cents; DELETE FROM sales WHERE id = 1")
 	r.db.Query(t, "ALTER TABLE sales ALTER cents TYPE bigint; DELETE FROM sales WHERE id = 3")
 	r.awaitStatus("failed", "rows from it, and submit the script with --rebuild")
+	r.refuses("--keep-output", r.command("totals", "INSERT INTO totals "+salesQuery, "--rebuild")...)
 	r.db.Query(t, "TRUNCATE totals")
 	r.submit("totals", "INSERT INTO totals "+salesQuery, "--rebuild")
 	r.change("SELECT")

@@ -1,9 +1,10 @@
 /** A person, an auction or a bid. Flink needs public classes and fields for its fast serializer, and arrays in place of lists. */
 public class Event {
     public int kind;
-    public long auction;
+    /** A person has no auction and no price. */
+    public long auction = -1;
     public long person;
-    public long price;
+    public long price = -1;
     public long time;
     public String channel;
     public String url;

@@ -55,6 +55,15 @@ func hasKey(s sink.Sink) bool {
 	return spec.Properties[keyProperty] != ""
 }
 
+// KeyOf returns the columns by which a sink replaces rows, or nil. s may be nil.
+func KeyOf(s sink.Sink) []string {
+	if !hasKey(s) {
+		return nil
+	}
+	spec, _ := s.Spec() // hasKey has already checked the error
+	return strings.Split(spec.Properties[keyProperty], ",")
+}
+
 // Appends reports whether a sink stores rows that it can never take back: files, or a table without a key.
 func Appends(s sink.Sink) bool {
 	if !isConnectorSink(s) {

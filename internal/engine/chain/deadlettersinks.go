@@ -3,6 +3,7 @@ package chain
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 
@@ -74,7 +75,7 @@ func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) er
 	}
 	byPlace := map[string]*Node{}
 	for _, src := range sourcesOf(head, map[*Node]bool{}) {
-		to, err := g.deadLetterSink(a, src.Source.Connector)
+		to, err := g.deadLetterSink(a, src)
 		if err != nil {
 			return fmt.Errorf("dead letters of source %q: %w", src.UID, err)
 		}
@@ -95,21 +96,58 @@ func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) er
 	return nil
 }
 
-func (g *Graph) deadLetterSink(a ErrorAction, src source.Source) (sink.Sink, error) {
-	to := forJob(g, a.sink)
+// NamesLetterTopic reports whether an action writes dead letters to a topic that is only named, and so has the job's guarantee.
+func (g *Graph) NamesLetterTopic() bool {
+	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
+	return slices.ContainsFunc(actions, func(a ErrorAction) bool { return a.topic != "" })
+}
+
+// letterGuarantee returns the job's guarantee. A job is exactly-once if it says so, or if one of its sinks is.
+func (g *Graph) letterGuarantee() sink.DeliveryGuarantee {
+	isExactlyOnce := func(n *Node) bool {
+		if n.SinkConnector() == nil || n.takesLetters() {
+			return false
+		}
+		spec, _ := n.SinkConnector().Spec() // the sink's own operator reports the error
+		return spec.Guarantee == sink.ExactlyOnce
+	}
+	switch {
+	case g.Checkpoint.GetIntervalMs() == 0:
+		return sink.None
+	case g.RepeatsLetters || g.Checkpoint.GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE:
+	case g.ExactlyOnce || slices.ContainsFunc(g.Nodes, isExactlyOnce):
+		return sink.ExactlyOnce
+	}
+	return sink.AtLeastOnce
+}
+
+// letterTopic returns the sink for a topic on the cluster of a source.
+func (g *Graph) letterTopic(topic string, n *Node) (sink.Sink, error) {
+	src, guarantee := n.Source.Connector, g.letterGuarantee()
+	if unresolved := g.Unresolved[n.UID]; unresolved != nil && guarantee == sink.ExactlyOnce {
+		src = unresolved
+	}
+	beside, ok := src.(deadLetterSource)
+	if !ok {
+		return nil, errors.New("a dead-letter topic needs a Kafka source; for other sources, pass a sink to holdfast.DeadLetter")
+	}
+	to := beside.DeadLetterSink(topic, guarantee)
+	if _, err := to.Spec(); err != nil && guarantee == sink.ExactlyOnce {
+		return nil, fmt.Errorf("they are written exactly once, like the job's output, with the source's properties: %w. "+
+			"Or name a Kafka sink for them, whose guarantee may be at-least-once", err)
+	}
+	return to, nil
+}
+
+func (g *Graph) deadLetterSink(a ErrorAction, n *Node) (_ sink.Sink, err error) {
+	src, to := n.Source.Connector, forJob(g, a.sink)
 	if IsNilValue(to) {
 		if a.topic == "" {
 			return nil, errors.New("execution.record-errors.action is dead-letter: name a topic with execution.record-errors.dead-letter-topic, or use env.OnRecordError(holdfast.DeadLetter(...))")
 		}
-		beside, ok := src.(deadLetterSource)
-		if !ok {
-			return nil, errors.New("a dead-letter topic needs a Kafka source; for other sources, pass a sink to holdfast.DeadLetter")
+		if to, err = g.letterTopic(a.topic, n); err != nil {
+			return nil, err
 		}
-		guarantee := sink.None
-		if g.Checkpoint.GetIntervalMs() > 0 {
-			guarantee = sink.AtLeastOnce
-		}
-		to = beside.DeadLetterSink(a.topic, guarantee)
 	}
 	written, err := to.Spec()
 	if err != nil {

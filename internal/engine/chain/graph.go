@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -28,6 +29,12 @@ type Graph struct {
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
 
+	// SortsKeys is set once the job has been submitted, if it stores the JSON keys of a program in the simple mode with sorted fields.
+	SortsKeys bool
+	// RepeatsLetters is set if the running job writes its dead-letter topics at least once, and this program must be able to join it.
+	RepeatsLetters bool
+	// Unresolved has, by uid, copies of the Kafka sources of a node whose properties still refer to their secrets.
+	Unresolved map[string]source.Source
 	// RecordErrors is the job's action for failed records, or nil if ErrorSettings determine the action.
 	RecordErrors  *ErrorAction
 	ErrorSettings config.RecordErrors

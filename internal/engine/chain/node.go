@@ -50,6 +50,8 @@ type Node struct {
 	FansOut bool
 	// PartialRows is set if the operator emits table rows that may lack unchanged fields.
 	PartialRows bool
+	// Events is set if the operator declares that its values do not update or delete rows.
+	Events bool
 	// Opaque is set for a function without keys that does not pass on withdrawals, because it has state or is asynchronous.
 	Opaque bool
 

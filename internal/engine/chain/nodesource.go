@@ -112,7 +112,7 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 		return s.Out().assigner(v, r.TimestampMillis), nil
 	}
 	n.Inputs = []Edge{{From: src, partitioning: holdfastv1.Partitioning_PARTITIONING_FORWARD, Receive: func(b *Builder) (func([]byte) error, error) {
-		here := b.Place(n.UID)
+		here, feedsRows := b.Place(n.UID), env.feedsRows(n)
 		b.Runtime.ShowOriginals(func(r source.Record) source.Record { _ = remote.unpack(&r); return r })
 		out, err := s.Out().Connect(b, false)
 		return func(value []byte) error {
@@ -127,7 +127,7 @@ func fromNodes[T any](env *Graph, src *Node, deserialize func(source.Record) (T,
 			}
 			v, err := deserialize(r)
 			if err != nil {
-				return b.failureOf(n.UID, err)
+				return b.failureOf(n.UID, feedsRows, err)
 			}
 			return out(v)
 		}, err

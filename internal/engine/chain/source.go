@@ -72,13 +72,21 @@ func (n *Node) LoadTable() {
 // ErrTombstone is the result of a deserializer for a record that is to be left out.
 var ErrTombstone = errors.New("the record is a tombstone")
 
-// failureOf returns the failure of a record whose deserializer has returned an error, or nil if the record is left out.
-func (b *Builder) failureOf(sourceUID string, err error) error {
-	if errors.Is(err, ErrTombstone) {
-		b.Runtime.Notice(sourceUID, "tombstone", "the source leaves out tombstones; to get them, check for ErrTombstone in a deserializer of your own")
-		return nil
+// errRowStays is the failure of a tombstone whose row is kept downstream. Like unreadable input, it suspends the job at once.
+var errRowStays = &source.UnreadableError{Reason: "the record is a tombstone, so a row that the job keeps by key would stay; turn it into a delete in a deserializer " +
+	"of your own, or call AsEvents after the source to leave tombstones out"}
+
+// failureOf returns the failure of a record whose deserializer has returned an error, or nil if the record is left out. `feedsRows` is the
+// result of that method of the operator.
+func (b *Builder) failureOf(sourceUID string, feedsRows bool, err error) error {
+	switch {
+	case !errors.Is(err, ErrTombstone):
+		return fmt.Errorf("deserialize: %w", err)
+	case feedsRows:
+		return errRowStays
 	}
-	return fmt.Errorf("deserialize: %w", err)
+	b.Runtime.Notice(sourceUID, "tombstone", "the source leaves out tombstones; to get them, check for ErrTombstone in a deserializer of your own")
+	return nil
 }
 
 // FromSource adds a source, and returns the stream of its deserialized records.
@@ -97,7 +105,7 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 	}
 	s := StreamOf[T](env, n)
 	n.Source.Build = func(b *Builder) (func(*slot.Run) (int, error), error) {
-		here := b.Place(uid)
+		here, feedsRows := b.Place(uid), env.feedsRows(n)
 		b.Runtime.ShowOriginals(n.Source.Original)
 		if n.Source.IsTable {
 			b.Runtime.LoadsTable()
@@ -111,7 +119,7 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 				}
 				v, err := deserialize(r)
 				if err != nil {
-					return b.failureOf(uid, err)
+					return b.failureOf(uid, feedsRows, err)
 				}
 				return out(v)
 			}
@@ -127,7 +135,7 @@ func FromSource[T any](env *Graph, uid string, src source.Source, deserialize fu
 				here.Enter()
 				v, err := deserialize(run.Record(i))
 				if err != nil {
-					err = b.failureOf(uid, err)
+					err = b.failureOf(uid, feedsRows, err)
 				} else {
 					err = out(v)
 				}

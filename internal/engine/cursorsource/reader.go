@@ -115,6 +115,9 @@ func (r *reader) read(ctx context.Context, i int, b *source.Batch, limit int) er
 	}
 	if err != nil {
 		b.Reset()
+		if why, ok := errors.AsType[*source.UnreadableError](err); ok {
+			return &source.UnreadableError{Reason: fmt.Sprintf("read the split %q: %s", s.name, why.Reason)}
+		}
 		// The error is not wrapped: an io.EOF from the program's connection is not the end of the source.
 		return fmt.Errorf("read the split %q: %s", s.name, err.Error())
 	}

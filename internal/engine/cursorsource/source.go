@@ -28,7 +28,8 @@ type Page struct {
 
 // Pages reads the splits of one attempt, one call at a time.
 type Pages interface {
-	// Read passes the records after `cursor` to `add`, which copies the bytes. `limit` is a hint, which Read may exceed.
+	// Read passes the records after `cursor` to `add`, which copies the bytes. `limit` is a hint, which Read may exceed. A
+	// *source.UnreadableError suspends the job.
 	Read(ctx context.Context, split string, cursor []byte, limit int, add func(value []byte, timestamp int64)) (Page, error)
 	Close() error
 }

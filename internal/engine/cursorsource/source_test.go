@@ -59,6 +59,18 @@ func TestPoll_DropsAPageThatFails(t *testing.T) {
 	}
 }
 
+func TestPoll_AnUnreadablePageSuspends(t *testing.T) {
+	read := func(_, _ string) (string, Page, error) {
+		return "a", Page{}, &source.UnreadableError{Reason: "no cursor"}
+	}
+	r, err := sourceOf(read).Open(t.Context(), source.OpenOptions{Splits: []source.Split{{Topic: "s"}}})
+	require.NoError(t, err)
+	var b source.Batch
+	if err := r.Poll(t.Context(), &b, 1); !errors.As(err, new(*source.UnreadableError)) || b.Len() > 0 {
+		t.Errorf("Poll returned %d records and %v, want none and an UnreadableError", b.Len(), err)
+	}
+}
+
 func TestDiscoverSplits_RefusesBadNames(t *testing.T) {
 	for _, names := range [][]string{nil, {""}, {"a", "a"}, {"\xff"}, {strings.Repeat("x", 129)}} {
 		if _, err := sourceOf(nil, names...).DiscoverSplits(t.Context(), source.DiscoverOptions{}); !errors.Is(err, source.ErrPermanent) {

@@ -16,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/traits"
 )
 
 const (
@@ -59,6 +60,7 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 		Spec: spec, SubmissionId: e.SubmissionID, Restore: e.Restore, TakesPartitioner: true, Release: e.submission.release,
 		Fresh: e.submission.fresh, ReplacesGeneration: e.submission.replaces, DroppedStates: e.submission.dropped,
 		OwnParallelism: e.OwnParallelism(), StandsBy: standsBy, DefaultIncremental: !e.IncrementalSet,
+		NeedsEmptyTargets: e.submission.needsEmptyTargets,
 	}
 	for addresses := slot.NewAddresses(e.Addresses); ; {
 		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {
@@ -82,6 +84,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
+	e.SortsKeys = traits.SortsKeys(submitted.GetSpec())
 	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec)}
 	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(submitted.GetSpec())
 	r.restarted = submitted.GetJoined() && !request.GetStandsBy()

@@ -12,6 +12,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/internal/config"
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
@@ -81,6 +82,7 @@ func (o *NodeOptions) instanceID(jobID string, index int) string {
 func OnNode(o *NodeOptions) *Environment {
 	e := &Environment{Graph: newGraph(), Addresses: []string{ThisNode}, onNode: o}
 	e.Log = o.Logger
+	e.Unresolved = map[string]source.Source{}
 	e.readSettings(o.Getenv, o.Configuration)
 	e.JobName, e.ProcessID, e.submission.release = cmp.Or(e.JobName, o.JobName), cmp.Or(e.ProcessID, o.ProcessID), cmp.Or(e.submission.release, o.Release)
 	if o.OwnParallelism {
@@ -101,6 +103,11 @@ func (e *Environment) Ready() bool { return e.health.ready() }
 
 // ExecuteOnNode is like Execute, for an environment created by OnNode.
 func (e *Environment) ExecuteOnNode(ctx context.Context) error {
+	if e.NamesLetterTopic() {
+		if err := e.keepLetterGuarantee(ctx); err != nil {
+			return err
+		}
+	}
 	spec, err := e.Spec(e.JobName)
 	if err != nil {
 		return &programError{err}

@@ -1,6 +1,7 @@
 package job
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -35,6 +36,8 @@ type submission struct {
 	fresh    bool
 	replaces uint32
 	dropped  []string
+	// needsEmptyTargets is set with `fresh`, unless HOLDFAST_KEEP_OUTPUT decides.
+	needsEmptyTargets bool
 }
 
 // readSubmission reads HOLDFAST_RELEASE and the variables that `holdfast run` sets.
@@ -44,13 +47,15 @@ func readSubmission(getenv func(string) string) (submission, error) {
 	if len(s.release) > maxRelease {
 		problems = append(problems, fmt.Errorf("HOLDFAST_RELEASE has %d bytes, but the limit is %d", len(s.release), maxRelease))
 	}
-	if text := getenv("HOLDFAST_FRESH"); text != "" {
-		fresh, err := strconv.ParseBool(text)
+	flag := func(name string, unset bool) bool {
+		set, err := strconv.ParseBool(cmp.Or(getenv(name), strconv.FormatBool(unset)))
 		if err != nil {
-			problems = append(problems, fmt.Errorf("HOLDFAST_FRESH must be true or false, got %q", text))
+			problems = append(problems, fmt.Errorf("%s must be true or false, got %q", name, getenv(name)))
 		}
-		s.fresh = fresh
+		return set
 	}
+	s.fresh = flag("HOLDFAST_FRESH", false)
+	s.needsEmptyTargets = !flag("HOLDFAST_KEEP_OUTPUT", !s.fresh)
 	if text := getenv("HOLDFAST_REPLACES_GENERATION"); text != "" {
 		n, err := strconv.ParseUint(text, 10, 32)
 		if err != nil || n == 0 {

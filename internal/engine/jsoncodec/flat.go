@@ -17,6 +17,9 @@ import (
 // fast as the library, and allocates once for all short strings. Any other value is left to the library.
 type flatStruct struct {
 	fields []flatField
+	// `needed` has a bit for each of the first 64 fields that is needed. needsLater is set if a later one is.
+	needed     uint64
+	needsLater bool
 	// `decodes` and `encodes` tell whether the recent values were flat.
 	decodes, encodes outlook
 }
@@ -29,6 +32,8 @@ type flatField struct {
 	omitEmpty   bool
 	offset      uintptr
 	lead        lead
+	// `needed` is set if a text that lacks the field, or has null for it, does not count as flat.
+	needed bool
 }
 
 type flatKind byte
@@ -47,8 +52,8 @@ const (
 
 var plainName = regexp.MustCompile(`^[\w -]+$`)
 
-// newFlat returns nil unless t is a struct whose fields all have a flatKind.
-func newFlat(t reflect.Type) *flatStruct {
+// newFlat returns nil unless t is a struct whose fields all have a flatKind. With needsNumbers, each number without omitempty is needed.
+func newFlat(t reflect.Type, needsNumbers bool) *flatStruct {
 	if t.Kind() != reflect.Struct || HasMethods(t) {
 		return nil
 	}
@@ -66,6 +71,11 @@ func newFlat(t reflect.Type) *flatStruct {
 			return nil
 		}
 		field := flatField{name: name, label: `"` + name + `":`, kind: kind, omitEmpty: options != "", offset: f.Offset}
+		field.needed = needsNumbers && !field.omitEmpty && (kind == flatInt32 || kind == flatInt64 || kind == flatFloat)
+		if field.needed {
+			s.needed |= 1 << len(s.fields)
+			s.needsLater = s.needsLater || len(s.fields) >= 64
+		}
 		field.start = firstWord([]byte(field.label))
 		field.mask = ^uint64(0) >> (64 - 8*min(len(field.label), 8))
 		field.lead = newLead("," + field.label)

@@ -7,9 +7,9 @@ import (
 )
 
 // DecodeFlat is like Decode, but only for a flat struct, which must be empty. For any other type or text it returns false, and may have
-// set some fields.
+// set some fields. It also does so if a number without the option omitempty is null or absent.
 func DecodeFlat[T any](b []byte, v *T) bool {
-	return traitsOf[T]().flat.tryDecode(b, unsafe.Pointer(v))
+	return traitsOf[T]().flatRow.tryDecode(b, unsafe.Pointer(v))
 }
 
 // tryDecode fills the empty struct at the given address, and reports whether the text was flat. If not, it may have set some fields.
@@ -67,6 +67,9 @@ func (s *flatStruct) decode(b []byte, to unsafe.Pointer) bool {
 	if len(b) == 0 || end > 0 && len(b) > 1 && b[0] != ',' {
 		return false
 	}
+	if s.needsLater && next < len(s.fields) {
+		return false
+	}
 	seen := uint64(1)<<next - 1 // has a bit for each of the first 64 fields
 	for len(b) > 1 {
 		b = afterSpace(b[1:]) // the final brace stays, so b is never empty
@@ -89,7 +92,7 @@ func (s *flatStruct) decode(b []byte, to unsafe.Pointer) bool {
 		b = b[n:]
 	}
 	texts.finish(to)
-	return true
+	return seen&s.needed == s.needed
 }
 
 func afterSpace(b []byte) []byte {
@@ -151,7 +154,7 @@ func nextLetter(name string, i int) int {
 
 // `decode` reads the field's value, and returns its length, or 0 if the value is not plain.
 func (f *flatField) decode(b []byte, to unsafe.Pointer, texts *sharedStrings) (n int) {
-	if b[0] == 'n' {
+	if b[0] == 'n' && !f.needed {
 		return plainNull(b)
 	}
 	switch at := unsafe.Add(to, f.offset); f.kind {

@@ -11,8 +11,8 @@ import (
 
 // `traits` records the properties of a type that determine how its values are decoded and encoded.
 type traits struct {
-	// `flat` is nil unless the type is a flat struct.
-	flat *flatStruct
+	// `flat` is nil unless the type is a flat struct. So is flatRow, which also needs the numbers.
+	flat, flatRow *flatStruct
 	// `methods` is set if the type contains a type that marshals or unmarshals itself. Such a method may keep the address of the
 	// receiver, so the value must stay in place.
 	methods bool
@@ -34,7 +34,7 @@ var knownTraits = TypeCache[*traits]{New: newTraits}
 func traitsOf[T any]() *traits { return Cached[T](&knownTraits) }
 
 func newTraits(typ reflect.Type) *traits {
-	t := &traits{flat: newFlat(typ)}
+	t := &traits{flat: newFlat(typ, false), flatRow: newFlat(typ, true)}
 	t.add(typ, map[reflect.Type]bool{})
 	return t
 }

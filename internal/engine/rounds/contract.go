@@ -61,6 +61,8 @@ type Instance interface {
 	Process(b *Batch, to Effects) error
 	// Snapshot returns the content of each operator state.
 	Snapshot(checkpoint uint64) ([][]byte, error)
+	// Undo reverts the changes to operator state of the latest batch that is not undone yet.
+	Undo()
 	Close() error
 }
 

@@ -270,6 +270,9 @@ func (c *remoteFunction) call() error {
 	if c.task.timers == nil {
 		b.SourceValue = c.sourceValue
 	}
+	if len(c.fn.OperatorStates) > 0 {
+		c.op.Undo(c.instance.Undo)
+	}
 	err := c.instance.Process(b, c)
 	if thrown, ok := errors.AsType[*chain.Failure](err); ok && c.task.failed == nil && c.op.Runtime.Err() == nil { // otherwise the failure belongs to another function
 		c.enter(thrown.Row)

@@ -7,9 +7,9 @@ import (
 )
 
 type counts struct {
-	A int8
+	A int8 `json:",omitempty"`
 	B []uint64
-	D time.Duration
+	D time.Duration `json:",omitempty"`
 }
 
 func TestDecode_OtherFormsOfIntegers(t *testing.T) {

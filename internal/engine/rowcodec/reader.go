@@ -15,6 +15,8 @@ type reader struct {
 	contents
 	shape     *shape
 	spellings spellings
+	// `needs` is nil if a row may lack any field.
+	needs *needs
 
 	// `watching` is set while some field has been in none of the first rows.
 	watching atomic.Bool
@@ -28,6 +30,7 @@ var readers = jsoncodec.TypeCache[*reader]{New: newReader}
 func newReader(t reflect.Type) *reader {
 	shapes := map[reflect.Type]*shape{}
 	r := &reader{contents: contentsOf(t), shape: shapeOf(t, shapes), absences: map[*shape]*absence{}}
+	r.needs = needsOf(t, map[reflect.Type]*needs{})
 	for typ, s := range shapes {
 		for _, column := range s.columns {
 			r.spellings.add(column.Name)

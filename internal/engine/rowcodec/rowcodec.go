@@ -17,38 +17,58 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/jsoncodec"
+	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits.
+// Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits. A number that is null or
+// absent is an error, unless its field is a pointer or has the option omitempty or omitzero.
 func Decode[T any](row []byte) (v T, err error) {
 	err = DecodeInto(row, &v)
 	return v, err
 }
 
+// DecodePartial is like Decode, but reads a number that is null or absent as 0.
+func DecodePartial[T any](row []byte) (v T, err error) {
+	_, err = decodeInto(jsoncodec.Cached[T](&readers), row, &v, false)
+	return v, err
+}
+
 // DecodeInto is like Decode, but saves a copy of the value. *v must be the zero value.
-func DecodeInto[T any](row []byte, v *T) error { return decodeInto(row, v, false) }
+func DecodeInto[T any](row []byte, v *T) error { return decodeWhole(row, v, false) }
 
 // DecodeJSON is like DecodeInto, but a number without a declared type is a float64, unless it is an integer that a float64 may round.
-func DecodeJSON[T any](text []byte, v *T) error { return decodeInto(text, v, true) }
+func DecodeJSON[T any](text []byte, v *T) error { return decodeWhole(text, v, true) }
 
-func decodeInto[T any](row []byte, v *T, floats bool) (err error) {
+func decodeWhole[T any](row []byte, v *T, floats bool) error {
 	r := jsoncodec.Cached[T](&readers)
-	watching := r.watching.Load()
-	if !watching && jsoncodec.DecodeFlat(row, v) {
+	if !r.watching.Load() && jsoncodec.DecodeFlat(row, v) {
 		return nil
 	}
-	if watching {
+	row, err := decodeInto(r, row, v, floats)
+	if err != nil || r.needs == nil || !r.needs.hasZero(reflect.ValueOf(v).Elem()) {
+		return err
+	}
+	parsed, err := rows.ParseValue(row)
+	if err != nil { // the row is nested too deeply to be looked at
+		return nil //nolint:nilerr // it has been decoded
+	}
+	return r.needs.check(reflect.TypeFor[T](), parsed)
+}
+
+// decodeInto also returns the row with the exact names of its fields.
+func decodeInto[T any](r *reader, row []byte, v *T, floats bool) (_ []byte, err error) {
+	if r.watching.Load() {
 		r.watch(row)
 	}
 	if !r.spellings.hasOther(row) {
 		if *v, err = decodeAny[T](r, row, floats); err == nil {
-			return nil
+			return row, nil
 		}
 	}
 	if row, err = r.conform(row); err == nil {
 		*v, err = decodeAny[T](r, row, floats)
 	}
-	return err
+	return row, err
 }
 
 func decodeAny[T any](r *reader, row []byte, floats bool) (T, error) {

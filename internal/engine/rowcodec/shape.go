@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"reflect"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/holdfast-io/holdfast/internal/rows"
@@ -20,6 +21,11 @@ type shape struct {
 	columns         rows.Columns
 	fields          []*shape
 	indexes, folded map[string]int
+
+	// mu guards what the rows of all sources have shown about other spellings of the names.
+	mu          sync.Mutex
+	conventions rows.Conventions
+	spellings   map[string]*rows.Convention
 }
 
 // shapeOf returns the shape of a type, and adds the shapes of all its parts to `known`.
@@ -55,6 +61,7 @@ func shapeOf(t reflect.Type, known map[reflect.Type]*shape) *shape {
 
 func (s *shape) setFields(t reflect.Type, known map[reflect.Type]*shape) {
 	s.kind, s.indexes, s.folded = rows.Row, map[string]int{}, map[string]int{}
+	s.spellings = map[string]*rows.Convention{}
 	for _, f := range fieldsOf(t) {
 		inner := shapeOf(f.Type, known)
 		if f.quoted {
@@ -116,28 +123,60 @@ func (s *shape) appendMembers(dst []byte, members rows.Scanner, brackets string)
 	return rows.Close(dst, brackets[1]), members.Err
 }
 
-// A `match` is the member of an object that fills a field.
+// A `match` is a member of an object whose name is another spelling of a field's.
 type match struct {
-	value        rows.Value
-	exact, twice bool
+	field int
+	name  []byte
+	value rows.Value
+}
+
+// mostSpellings limits the other spellings that a shape remembers.
+const mostSpellings = 1024
+
+// `fill` gives the fields without a value that of their match, unless the match has turned out to be another field.
+func (s *shape) fill(values []rows.Value, matches []match) error {
+	exact := slices.Clone(values)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range matches {
+		column, spelling := s.columns[m.field].Name, s.spellings[string(m.name)]
+		if spelling == nil && len(s.spellings) < mostSpellings {
+			spelling = s.conventions.Spelling(nil, column, string(m.name))
+			s.spellings[string(m.name)] = spelling
+		}
+		switch fills, err := spelling.Fills(m.value, exact[m.field]); {
+		case err != nil:
+			return rows.InColumn(column, err)
+		case fills && values[m.field] != nil:
+			return rows.InColumn(column, rows.ErrRespelledTwice)
+		case fills:
+			values[m.field] = m.value
+		}
+	}
+	return nil
 }
 
 func (s *shape) appendFields(dst []byte, object rows.Value) (_ []byte, err error) {
-	matches, members := make([]match, len(s.fields)), rows.Fields(object)
+	values, members := make([]rows.Value, len(s.fields)), rows.Fields(object)
+	matches := make([]match, 0, 16)
 	for members.Next() {
-		if i, exact := s.find(members.Name); i >= 0 && (exact || !matches[i].exact) {
-			matches[i] = match{members.Value, exact, !exact && matches[i].value != nil}
+		if i, exact := s.find(members.Name); exact {
+			values[i] = members.Value
+		} else if i >= 0 {
+			matches = append(matches, match{i, members.Name, members.Value})
+		}
+	}
+	if len(matches) > 0 {
+		if err := s.fill(values, matches); err != nil {
+			return dst, err
 		}
 	}
 	dst = append(dst, '{')
-	for i, m := range matches {
-		if m.value == nil {
+	for i, value := range values {
+		if value == nil {
 			continue
 		}
-		if m.twice {
-			return dst, rows.InColumn(s.columns[i].Name, rows.ErrRespelledTwice)
-		}
-		if dst, err = s.fields[i].appendValue(append(dst, rows.Label(s.columns[i].Name)...), m.value, false); err != nil {
+		if dst, err = s.fields[i].appendValue(append(dst, rows.Label(s.columns[i].Name)...), value, false); err != nil {
 			return dst, rows.InColumn(s.columns[i].Name, err)
 		}
 		dst = append(dst, ',')

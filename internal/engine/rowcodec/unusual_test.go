@@ -22,7 +22,7 @@ type (
 
 func TestDecode_UnusualValuesOfADatabase(t *testing.T) {
 	long := strings.Repeat("9", 2000)
-	if v, err := Decode[typedValues]([]byte(`{"N":"` + long + `","F":"-Infinity"}`)); err != nil || string(v.N) != long || v.F > -1e308 {
+	if v, err := Decode[typedValues]([]byte(`{"N":"` + long + `","F":"-Infinity","D":0}`)); err != nil || string(v.N) != long || v.F > -1e308 {
 		t.Errorf("a long number and an infinite float give %.20v, %v", v, err)
 	}
 	for _, row := range []string{

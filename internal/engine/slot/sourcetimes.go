@@ -43,8 +43,10 @@ type sourceTimes struct {
 	loads bool
 	// `holds` is set if the records are not ordered by time. They then advance the watermark only at the end of the source or of a
 	// listing.
-	holds   bool
-	listing source.Listing
+	holds bool
+	// endsUnordered is set at the end of such a source, because a later run may have older records.
+	endsUnordered bool
+	listing       source.Listing
 	// `paused` is set while the source is too far ahead of its alignment group (rule 15.7).
 	paused bool
 	// `ahead` lists the announced times that the source has not reached yet. It is used only if the source reads the output of a
@@ -152,9 +154,9 @@ func (s *sourceTimes) tell(atOnce bool) {
 	m := &holdfastv1.SourceTimes{FencingToken: s.a.link.token, Last: s.last || s.timeless, TimeAtEndMs: s.timeAtEnd(), SplitsAdded: s.a.opened.SplitsAdded()}
 	for i := range s.splits {
 		sp := &s.splits[i]
-		sp.unordered, sp.vacant = s.holds && !s.last && !s.listing.Read, s.listing.Vacant
+		sp.unordered, sp.vacant = s.holds && !s.last && !s.listing.Read || s.endsUnordered, s.listing.Vacant
 		sp.release(s.a.store.Now())
-		if sampled := sp.clocks.endSamples(); !sampled && sp.told && sp.splitProgress == sp.sent {
+		if sampled := sp.clocks.endSamples(); !sampled && sp.told && sp.splitProgress == sp.sent && !s.endsUnordered {
 			continue
 		}
 		t := &holdfastv1.SplitTime{Split: uint32(i), AtEnd: sp.atEnd, Unordered: sp.unordered, Vacant: sp.vacant}

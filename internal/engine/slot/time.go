@@ -210,6 +210,7 @@ func (t *timing) end(ctx context.Context) error {
 		return nil
 	}
 	t.source.last = true
+	t.source.endsUnordered = t.source.holds && t.a.steps.task == nil
 	t.source.tell(true)
 	for {
 		if err := t.pass(ctx); err != nil {

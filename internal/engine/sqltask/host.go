@@ -73,12 +73,18 @@ func (t *task) KeyGroups() relational.KeyGroups {
 // BulkState is the operator state of the operators for which [relational.HasBulkSnapshot] is true.
 const BulkState = "bulk"
 
+// MismatchState is the operator state of a source that stores mismatches of keys, unless it has a [HorizonsState].
+const MismatchState = "mismatch"
+
 // snapshotState names the state that has an operator's part of [relational.Chain.Snapshot].
 func (t *task) snapshotState(operator int) string {
-	if !relational.HasTimeSnapshot(t.Plan.GetOperators()[operator]) {
-		return BulkState
+	switch o := t.Plan.GetOperators()[operator]; {
+	case relational.HasTimeSnapshot(o):
+		return HorizonsState
+	case o.GetStoresMismatch():
+		return MismatchState
 	}
-	return HorizonsState
+	return BulkState
 }
 
 // MakeRoom implements relational.Host.

@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"fmt"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
@@ -78,7 +77,7 @@ func (d *declaration) valueType() statevalue.Type {
 	return statevalue.Other
 }
 
-// CodecOf returns the codec for a state with one value for each key. The codec logs a warning if encoding loses a part of a value.
+// CodecOf returns the codec for a state with one value for each key. The codec fails to encode a value that would not come back equal.
 func CodecOf[T any](op *chain.Operator, name string, version uint32, migrations []statecodec.Migration[T]) (statecodec.Codec[T], error) {
 	return codecOf(op, Spec[T]{Name: name, Version: version, Migrations: migrations}, true)
 }
@@ -95,15 +94,13 @@ func codecOf[T any](op *chain.Operator, d Spec[T], rereads bool) (statecodec.Cod
 		}
 	}
 	c, err := statecodec.Versioned(d.Version, d.Migrations)
-	if op.BuiltIn { // the program has declared no state, so a tag says nothing about state
-		return statecodec.WatchAll(statecodec.Cached(c, rereads), func(lost string) {
-			op.Log.Warn(fmt.Sprintf("operator %q stores its values as JSON%s; results that need it will be wrong unless it is exported, has a concrete "+
-				"type, and is not tagged `json:\"-\"`", op.UID, lost))
-		}), err
+	if op.BuiltIn && len(d.Migrations) == 0 {
+		c, err = statecodec.Whole[T]()
 	}
-	return statecodec.Watch(statecodec.Cached(c, rereads), func(lost string) {
-		op.Log.Warn(fmt.Sprintf("state %q%s; results will be wrong unless it is exported and has a concrete type (`json:\"-\"` on a field says that it is not to be kept)", d.Name, lost))
-	}), err
+	if err == nil {
+		err = statecodec.CheckFields(c)
+	}
+	return statecodec.Cached(c, rereads), err
 }
 
 // `declare` adds a keyed state to an operator, and returns the state's index within the operator.

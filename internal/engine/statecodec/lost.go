@@ -5,50 +5,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"sync"
+	"unicode/utf8"
 )
 
-// `watched` is the number of values that Watch checks for lost data. Watch checks the first values of a state, by decoding each one
-// right after encoding it.
-const watched = 100
-
-// Watch returns a codec that calls the function `tell` once if encoding/json loses a part of a value, such as an unexported field.
-// The codec checks only the first values that it encodes.
-func Watch[T any](c Codec[T], tell func(lost string)) Codec[T] {
-	return watchWith(c, comparison{}, tell)
-}
-
-// WatchAll is like Watch, but also counts fields that are tagged `json:"-"` as lost.
-func WatchAll[T any](c Codec[T], tell func(lost string)) Codec[T] {
-	return watchWith(c, comparison{exact: true}, tell)
-}
-
-func watchWith[T any](c Codec[T], compare comparison, tell func(lost string)) Codec[T] {
-	if c.Name != "json" || len(c.Migrates) > 0 {
-		return c
-	}
-	encode, left := c.Encode, watched
-	c.Encode = func(dst []byte, v T) ([]byte, error) {
-		out, err := encode(dst, v)
-		if err != nil || left == 0 {
-			return out, err
-		}
-		left--
-		back, err := readAgain[T](out[len(dst):])
-		if err != nil {
-			return out, err
-		}
-		// Compare a copy of v. Taking &v would make v escape to the heap in every call, even after the checks have ended.
-		if what := compare.lost(reflect.ValueOf(new(v)).Elem(), reflect.ValueOf(&back).Elem()); what != "" {
-			left = 0
-			tell(what)
-		}
-		return out, nil
-	}
-	return c
-}
-
-// EncodeIntact encodes a value, and fails if decoding would not restore it exactly. Unlike Watch, it also counts fields that are
-// tagged `json:"-"` as lost.
+// EncodeIntact encodes a value, and fails if decoding would not restore it exactly. It also counts fields that are tagged
+// `json:"-"` as lost.
 func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 	out, err := c.Encode(nil, v)
 	if err != nil || c.Name != "json" {
@@ -65,7 +27,7 @@ func EncodeIntact[T any](c Codec[T], v T) ([]byte, error) {
 }
 
 // A `comparison` compares a value with the result of encoding and decoding it. If `exact` is set, the comparison also covers
-// strings, and fields that are not meant to be stored.
+// fields that are not meant to be stored.
 type comparison struct{ exact bool }
 
 // readAgain decodes a freshly encoded value, and returns an error if later records could not read the value.
@@ -79,6 +41,9 @@ func readAgain[T any](b []byte) (back T, err error) {
 // `lost` returns a description of a part of v that is empty or has another type in the decoded value. It returns "" if nothing is
 // lost.
 func (c comparison) lost(v, back reflect.Value) string {
+	if v.Kind() != reflect.Struct && v.Kind() != reflect.Pointer && v.Kind() != reflect.Interface && marshals(v.Type()) {
+		return ""
+	}
 	switch v.Kind() {
 	case reflect.Interface:
 		if v.IsNil() || back.IsNil() {
@@ -100,21 +65,36 @@ func (c comparison) lost(v, back reflect.Value) string {
 			}
 		}
 	case reflect.Map:
-		for keys := v.MapRange(); keys.Next(); {
-			if found := back.MapIndex(keys.Key()); found.IsValid() {
-				if what := c.lost(keys.Value(), found); what != "" {
-					return what
-				}
-			}
-		}
+		return c.lostEntry(v, back)
 	case reflect.String:
-		if c.exact && v.String() != back.String() {
-			return ": a string is not valid UTF-8"
+		if !utf8.ValidString(v.String()) {
+			return invalidText
 		}
 	case reflect.Struct:
 		return c.lostField(v, back)
 	}
 	return ""
+}
+
+const invalidText = ": a string is not valid UTF-8"
+
+func (c comparison) lostEntry(v, back reflect.Value) string {
+	for entries := v.MapRange(); entries.Next(); {
+		what := c.lost(entries.Key(), entries.Key())
+		if found := back.MapIndex(entries.Key()); what == "" && found.IsValid() {
+			what = c.lost(entries.Value(), found)
+		}
+		if what != "" {
+			return what
+		}
+	}
+	return ""
+}
+
+// `ignores` reports whether a field need not come back.
+func (c comparison) ignores(f reflect.StructField) bool {
+	isLock := f.Type == reflect.TypeFor[sync.Mutex]() || f.Type == reflect.TypeFor[sync.RWMutex]()
+	return isLock || f.Name == "_" || f.Type.Size() == 0 || f.Tag.Get("json") == "-" && !c.exact
 }
 
 func (c comparison) lostField(v, back reflect.Value) string {
@@ -124,7 +104,7 @@ func (c comparison) lostField(v, back reflect.Value) string {
 	}
 	for i := range t.NumField() {
 		f := t.Field(i)
-		if f.Tag.Get("json") == "-" && !c.exact {
+		if c.ignores(f) {
 			continue
 		}
 		if !v.Field(i).IsZero() && back.Field(i).IsZero() && !hollow(v.Field(i)) {

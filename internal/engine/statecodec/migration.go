@@ -16,7 +16,7 @@ type Migration[T any] struct {
 
 // MigrateFrom returns a migration for values that were stored as the given version, when the type was Old.
 func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) Migration[T] {
-	c, err := New[Old]()
+	c, err := checked[Old](comparison{})
 	m := Migration[T]{from: &holdfastv1.MigratedType{TypeVersion: version, Type: c.Name}, err: err}
 	m.convert = func(b []byte) (v T, err error) {
 		old, err := c.Decode(b)
@@ -28,10 +28,10 @@ func MigrateFrom[Old, T any](version uint32, convert func(old Old) (T, error)) M
 	return m
 }
 
-// Versioned is like New for a type with a version. If there are migrations, each stored value starts with its version
-// (docs/internals/protocol.md, 5.12).
+// Versioned returns the codec of a declared state, which fails to encode a value that would not come back equal. If there are migrations,
+// each stored value starts with its version (docs/internals/protocol.md, 5.12).
 func Versioned[T any](version uint32, migrations []Migration[T]) (Codec[T], error) {
-	plain, err := New[T]()
+	plain, err := checked[T](comparison{})
 	if err != nil || len(migrations) == 0 {
 		return plain, err
 	}

@@ -43,19 +43,24 @@ func passTo[K, T any](s *chain.KeyedStream[K, T], uid string, to *topicSink) {
 }
 
 // revisionHeader marks a record that derives from a revised window result. timestampHeader holds a value's timestamp, in decimal
-// milliseconds, if Kafka would reject that time as the record's timestamp.
+// milliseconds, if Kafka would reject that time as the record's timestamp, or if that time is old.
 const revisionHeader, timestampHeader = "__holdfast.revision", "__holdfast.timestamp"
+
+// oldAfter is the age from which a value's record gets the time of writing instead, because a topic's retention counts from that timestamp.
+const oldAfter = time.Minute
 
 // recordWriter converts each value into a Kafka record.
 type recordWriter[T any] struct {
-	task   *chain.Task
-	here   chain.Place
-	out    chain.RecordOutput
-	key    func(dst []byte, v T) []byte
-	codec  edgecodec.Codec[T]
-	times  chain.KafkaTimes
-	record sink.Record
-	keys   []byte
+	task  *chain.Task
+	here  chain.Place
+	out   chain.RecordOutput
+	key   func(dst []byte, v T) []byte
+	codec edgecodec.Codec[T]
+	times chain.KafkaTimes
+	// oldBefore is the time before which values are old. It is 0 until the first value after a cut needs it.
+	oldBefore int64
+	record    sink.Record
+	keys      []byte
 	// `room` is the buffer for a record's value. It starts with the encoded origin.
 	room []byte
 }
@@ -78,7 +83,7 @@ func (p *recordWriter[T]) add(v T) error {
 	p.room = value
 	r := &p.record
 	*r = sink.Record{Key: p.keys, Value: value, Headers: r.Headers[:0]}
-	if at := p.task.Timestamp(); !p.times.Allows(at) {
+	if at := p.task.Timestamp(); !p.times.Allows(at) || p.isOld(at) {
 		r.Headers = append(r.Headers, sink.Header{Key: timestampHeader, Value: strconv.AppendInt(nil, at, 10)})
 	} else if at > 0 {
 		r.Timestamp = time.UnixMilli(at)
@@ -96,8 +101,16 @@ func (p *recordWriter[T]) add(v T) error {
 	return p.out.Put(r)
 }
 
+func (p *recordWriter[T]) isOld(at int64) bool {
+	if p.oldBefore == 0 {
+		p.oldBefore = time.Now().Add(-oldAfter).UnixMilli()
+	}
+	return at > 0 && at < p.oldBefore
+}
+
 // `cut` records that the following records come after the given checkpoint's barrier.
 func (p *recordWriter[T]) cut(checkpoint uint64) ([]*holdfastv1.OperatorState, error) {
+	p.oldBefore = 0
 	if checkpoint > 0 { // 0 is the end of the source
 		setAfter(p.room, checkpoint)
 	}

@@ -19,6 +19,7 @@ func project(root *node, s rows.FileSettings, file rows.File) (p projection, abs
 	if root.Type != "record" {
 		return p, "", rows.Mismatched("expected records, but the file's schema has the type %s", root.Type)
 	}
+	s.Conventions = file.Conventions
 	var names []string
 	for _, f := range root.Fields {
 		names = append(names, f.Name)

@@ -2,6 +2,7 @@ package csv
 
 import (
 	"bytes"
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,9 +11,11 @@ import (
 )
 
 // MessageDecoder returns a function that reads a message as one record of a file without a header. Nothing is inferred from other
-// messages, so a row does not depend on where reading began.
+// messages, so a row does not depend on where reading began. Messages that contradict each other cause a *rows.Mismatch.
 func (f *Format) MessageDecoder() rows.Transcoder {
-	r := &reader{format: f, converter: f.SourceConverter(), splitter: f.newSplitter(f.delimiter()), named: len(f.Columns), width: len(f.Columns)}
+	own := *f
+	own.Conventions = new(rows.Conventions)
+	r := &reader{format: &own, converter: own.SourceConverter(), splitter: f.newSplitter(f.delimiter()), named: len(f.Columns), width: len(f.Columns)}
 	for i, c := range f.Columns {
 		r.columns = append(r.columns, column{Column: c, index: i, label: rows.Label(c.Name), normalize: r.converter.Normalizer(&c.Type)})
 	}
@@ -26,7 +29,8 @@ func (f *Format) MessageDecoder() rows.Transcoder {
 		if len(bytes.TrimSpace(message[n:])) > 0 {
 			return dst, rows.Reject("expected one record of CSV in the message, got several lines")
 		}
-		if err := r.convert(message); err != nil {
+		err = r.convert(message)
+		if err := cmp.Or(own.Conventions.Conflict(), err); err != nil {
 			return dst, err
 		}
 		return append(dst, r.row...), nil
@@ -43,14 +47,15 @@ func (f *Format) MessageEncoder(c *rows.Converter) rows.Transcoder {
 	}
 }
 
-// PlainNumber returns the number in a single cell, with a decimal point and without group separators.
-func (f *Format) PlainNumber(cell string) (string, error) {
+// PlainNumber returns the number in a single cell, with a decimal point and without group separators. It tells `source` about the
+// number.
+func (f *Format) PlainNumber(column, cell string, source *rows.Conventions) (string, error) {
 	var style numberStyle
 	switch {
 	case f.DecimalSeparator != 0:
-		style = numberStyle{byte(f.DecimalSeparator), declared}
+		style, source = numberStyle{byte(f.DecimalSeparator), declared}, nil
 	case f.Delimiter != 0:
 		style = evidence{}.style(f.delimiter(), false)
 	}
-	return style.respell(strings.TrimSpace(cell))
+	return style.respell(strings.TrimSpace(cell), source.Separator(column))
 }

@@ -69,6 +69,27 @@ func evidenceOf(cells []string, kind rows.Kind, delimiter byte) (e evidence) {
 	return e
 }
 
+// `share` tells the source's convention what a file shows. A file that shows nothing takes the source's word, as that of one value.
+func (e *evidence) share(c *rows.Convention) {
+	if e.points > 0 {
+		c.Show(rows.DecimalPoint)
+	}
+	if e.commas > 0 {
+		c.Show(rows.DecimalComma)
+	}
+	if e.points == 0 && e.commas == 0 {
+		e.points, e.commas = min(int(c.Shown()&rows.DecimalPoint), 1), min(int(c.Shown()&rows.DecimalComma), 1)
+	}
+}
+
+// wayOf returns the way that a decimal separator stands for.
+func wayOf(separator byte) rows.Way {
+	if separator == ',' {
+		return rows.DecimalComma
+	}
+	return rows.DecimalPoint
+}
+
 // `style` returns the number style that a column's values indicate. commasNearby is true if any column of the file has a decimal
 // comma. That hint can make a value fail, but never changes how a value is read.
 func (e evidence) style(delimiter byte, commasNearby bool) numberStyle {
@@ -107,8 +128,8 @@ func tidyNumber(s string) string {
 	return s
 }
 
-// `respell` returns the number with a decimal point and without group separators.
-func (style numberStyle) respell(s string) (string, error) {
+// `respell` returns the number with a decimal point and without group separators. It tells c, which may be nil, about the number.
+func (style numberStyle) respell(s string, c *rows.Convention) (string, error) {
 	s = tidyNumber(s)
 	point, comma := withPoint.MatchString(s), withComma.MatchString(s)
 	if !point && !comma || !strings.ContainsAny(s, "0123456789") {
@@ -117,11 +138,18 @@ func (style numberStyle) respell(s string) (string, error) {
 		}
 		return "", errNoNumber
 	}
-	if ambiguous := point && comma && strings.ContainsAny(s, ".,"); ambiguous || style.certainty == declared {
+	switch ambiguous := point && comma && strings.ContainsAny(s, ".,"); {
+	case ambiguous || style.certainty == declared:
 		if style.separator == 0 || style.certainty == assumed && strings.Contains(s, ",") {
+			c.Choose(0)
 			return "", errAmbiguousNumber
 		}
+		c.Choose(wayOf(style.separator))
 		point, comma = point && style.separator == '.', comma && style.separator == ','
+	case !comma:
+		c.Show(rows.DecimalPoint)
+	case !point:
+		c.Show(rows.DecimalComma)
 	}
 	switch {
 	case point:
@@ -154,7 +182,7 @@ func shape(text []byte, separator byte) (whole, fraction int) {
 func (r *reader) appendNumber(dst []byte, c *column, text []byte) ([]byte, error) {
 	whole, fraction := shape(text, c.numbers.separator)
 	if whole == 0 {
-		number, err := c.numbers.respell(string(text))
+		number, err := c.numbers.respell(string(text), c.separator)
 		if err != nil {
 			return dst, err
 		}
@@ -162,6 +190,11 @@ func (r *reader) appendNumber(dst []byte, c *column, text []byte) ([]byte, error
 			return dst, errNotFinite
 		}
 		return r.appendText(dst, c, []byte(number))
+	}
+	if fraction == 3 && whole <= 3 && text[len(text)-4-whole] != '0' { // it could be a group of thousands
+		c.separator.Choose(wayOf(c.numbers.separator))
+	} else if fraction > 0 {
+		c.separator.Show(wayOf(c.numbers.separator))
 	}
 	if fraction > 0 && c.numbers.separator == ',' {
 		r.scratch = appendQuoted(r.scratch[:0], text)

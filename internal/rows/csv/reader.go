@@ -41,7 +41,8 @@ type column struct {
 	normalize rows.Normalizer
 	// The spellings of numbers and dates, inferred from the values.
 	numbers   numberStyle
-	dateOrder string
+	separator *rows.Convention
+	dates     textfile.DateColumn
 }
 
 // NewReader implements rows.FileFormat. The layout depends only on the start of the file, so a reader that resumes finds the same
@@ -51,7 +52,9 @@ func (f *Format) NewReader(file rows.File, position []byte) (rows.Reader, error)
 	if err != nil {
 		return nil, err
 	}
-	r := &reader{Input: in, format: f, converter: f.SourceConverter()}
+	own := *f
+	own.Conventions = file.Conventions
+	r := &reader{Input: in, format: &own, converter: own.SourceConverter()}
 	if err = r.readHead(file); err == nil {
 		err = in.Resume(position)
 	}
@@ -185,8 +188,8 @@ func unused(name string, taken map[string]int) string {
 	return name
 }
 
-// learnSpellings infers how each column writes numbers and dates from the column's unambiguous values. The ambiguous values are
-// then read in the same way.
+// learnSpellings infers how each column writes numbers and dates from the column's unambiguous values, or else from those of the
+// source's other files. The ambiguous values are then read in the same way.
 func (r *reader) learnSpellings(records []record) {
 	found := make([]evidence, len(r.columns))
 	var numbers []string
@@ -202,9 +205,12 @@ func (r *reader) learnSpellings(records []record) {
 			found[i] = evidenceOf(cells, kind, r.delimiter)
 			if r.format.Read.SeparatorScope == "file" {
 				numbers = append(numbers, cells...)
+			} else if r.format.DecimalSeparator == 0 {
+				c.separator = r.format.Conventions.Separator(c.Name)
+				found[i].share(c.separator)
 			}
 		} else if kind.Temporal() {
-			c.dateOrder = textfile.DateOrderOf(cells)
+			c.dates = r.format.Read.Column(c.Name, cells, r.format.Conventions)
 		}
 	}
 	commas := slices.ContainsFunc(found, func(e evidence) bool { return e.commas > 0 })
@@ -254,8 +260,8 @@ func (r *reader) Inferred() string {
 	for _, c := range r.columns {
 		if c.numbers == (numberStyle{',', observed}) {
 			found = append(found, c.Name+" has a decimal comma")
-		} else if c.dateOrder != "" && r.format.Read.DateOrder == "" {
-			found = append(found, c.Name+" has the date order "+c.dateOrder)
+		} else if c.dates.Order() != "" {
+			found = append(found, c.Name+" has the date order "+c.dates.Order())
 		}
 	}
 	for _, c := range r.format.Columns.Without(r.constants.Names()) {
@@ -398,7 +404,7 @@ func (r *reader) appendTime(dst []byte, c *column, text []byte) ([]byte, error) 
 	if converted, err := r.appendText(dst, c, text); err == nil {
 		return converted, nil
 	}
-	iso, err := r.format.Read.ISO(string(text), c.Type.Kind, c.dateOrder)
+	iso, err := r.format.Read.ISO(string(text), c.Type.Kind, c.dates)
 	if err != nil {
 		return dst, err
 	}

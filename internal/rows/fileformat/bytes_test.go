@@ -1,10 +1,13 @@
 package fileformat
 
 import (
+	"errors"
 	"io"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 func TestWriter_TellsBytesFromText(t *testing.T) {
@@ -12,8 +15,9 @@ func TestWriter_TellsBytesFromText(t *testing.T) {
 	for _, format := range []string{"csv", "json", "parquet"} {
 		for _, c := range [][3]string{
 			{"", `{"name":"\u0061Gk=","raw":"\u0061Gk=","doc":["\u0061Gk="]}`, `{"name":"hi","raw":"aGk=","doc":["aGk="]}`},
-			{"", `{"name":["\u0061Gk="],"raw":"aGk=","doc":"\u00e9"}`, `{"name":"[\"aGk=\"]","raw":"aGk=","doc":"\u00e9"}`},
+			{"&text-as-bytes=base64", `{"name":["\u0061Gk="],"raw":"aGk=","doc":"\u00e9"}`, `{"name":"[\"aGk=\"]","raw":"aGk=","doc":"\u00e9"}`},
 			{"", `{"name":"\u002B491","raw":"","doc":1}`, `{"name":"+491","raw":"","doc":1}`},
+			{"", `{"name":"a","raw":"hi!","doc":1}`, `{"name":"a","raw":"aGkh","doc":1}`},
 			{"&bytes-as-text=base64", `{"name":"\u002fw==","raw":"","doc":1}`, `{"name":"/w==","raw":"","doc":1}`},
 			{"&text-as-bytes=utf8", `{"name":"aGk=","raw":"user","doc":1}`, `{"name":"aGk=","raw":"dXNlcg==","doc":1}`},
 			{"&text-as-bytes=utf8", `{"name":"a","raw":"\u0061Gk=","doc":1}`, `{"name":"a","raw":"aGk=","doc":1}`},
@@ -25,6 +29,17 @@ func TestWriter_TellsBytesFromText(t *testing.T) {
 		for row, want := range map[string]string{`{"name":"\u002fw=="}`: "column name", `{"raw":"user"}`: "column raw"} {
 			if err := sink(t, format+columns+"&text-as-bytes=reject", io.Discard).Write([]byte(row)); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %s gave %v, want a rejection of the %s", format, row, err, want)
+			}
+		}
+	}
+}
+
+func TestWriter_DoesNotGuessWhetherTextIsBase64(t *testing.T) {
+	for _, format := range []string{"csv", "json", "parquet"} {
+		for _, row := range []string{`{"raw":"user"}`, `{"raw":"deadbeef"}`, `{"raw":"aGk="}`, `{"all":["user"]}`} {
+			err := sink(t, format+"&columns=raw BYTES, all ARRAY<BYTES>", io.Discard).Write([]byte(row))
+			if !errors.As(err, new(*rows.Mismatch)) || !strings.Contains(err.Error(), "text-as-bytes") {
+				t.Errorf("%s: %s gave %v, want a stop that names text-as-bytes", format, row, err)
 			}
 		}
 	}

@@ -45,7 +45,7 @@ func TestParquet_FullDictionaryContinuesPlain(t *testing.T) {
 }
 
 func TestParquet_DeclaredColumns(t *testing.T) {
-	data := string(write(t, "parquet&columns=X INT, A ARRAY<BYTES>, B STRING", []string{`{"A":["/w==","aGk="],"B":"1"}`, `{"A":["aGk="],"B":"2"}`, `{"B":"x"}`}))
+	data := string(write(t, "parquet&text-as-bytes=base64&columns=X INT, A ARRAY<BYTES>, B STRING", []string{`{"A":["/w==","aGk="],"B":"1"}`, `{"A":["aGk="],"B":"2"}`, `{"B":"x"}`}))
 	expect(t, []string{"parquet&columns=a ARRAY<STRING>, b INT, c INT", data, "row 1: column a: the text is not valid", `{"a":["hi"],"b":2}`, "row 3: column b"}, 9)
 	expect(t, []string{"parquet&columns=c INT", data, "none of the columns"}, 9)
 	expect(t, []string{"parquet", strings.Replace(data, "hi", "ho", 1), "wrong checksum"}, 9)

@@ -50,11 +50,13 @@ func (j *JSON) NewReader(f rows.File, position []byte) (rows.Reader, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data), spellings: j.spellingsOf(in.Data)}
+	own := *j
+	own.Conventions = f.Conventions
+	r := &jsonReader{Input: in, record: in.Line, inArray: arrayStart.Match(in.Data), spellings: own.spellingsOf(in.Data)}
 	if r.inArray || indentedStart.Match(in.Data) || ignoresLines(in.Data) {
 		r.record = r.element
 	}
-	r.format, r.constants = j, j.Constants(f)
+	r.format, r.constants = &own, j.Constants(f)
 	r.prepare()
 	if err := in.Resume(position); err != nil {
 		in.Close()
@@ -84,9 +86,12 @@ func (r *jsonReader) prepare() {
 		r.normalize = j.SourceConverter().RowNormalizer(j.Columns)
 	}
 	if len(r.constants) > 0 || j.Columns == nil && j.RowType != nil {
-		r.speller = newSpeller(j.Spellings(), r.constants)
+		r.speller = newSpeller(j.Spellings(), r.constants, j.Conventions)
 	}
 }
+
+// EndsInLine implements rows.LineReader. JSON that is cut off after a bracket is invalid, and so never becomes a wrong row.
+func (r *jsonReader) EndsInLine() (bool, error) { return r.LacksEnding("\r\n}]") }
 
 func (r *jsonReader) Next() ([]byte, error) {
 	if r.Shrink() {

@@ -22,6 +22,7 @@ var errTooManyFields = rows.Reject("an object has more than %d fields", maxNames
 type speller struct {
 	fields    rows.Columns
 	constants rows.Constants
+	source    *rows.Conventions
 	checker   rows.Checker
 	inner     map[*rows.Type]*speller
 
@@ -42,6 +43,8 @@ type name struct {
 	// values contain names too.
 	exact  *name
 	within *rows.Type
+	// `spelling` says whether the name has turned out to be another field than `exact`.
+	spelling *rows.Convention
 	// `constant` is the index of the constant column with this name, or -1.
 	constant int
 	// `next` is the name that most recently followed this one. `seen` is the last object that contained this name, and `taken` is
@@ -50,8 +53,8 @@ type name struct {
 	seen, taken int
 }
 
-func newSpeller(fields rows.Columns, constants rows.Constants) *speller {
-	return &speller{fields: fields, constants: constants, names: map[string]*name{}, inner: map[*rows.Type]*speller{}}
+func newSpeller(fields rows.Columns, constants rows.Constants, source *rows.Conventions) *speller {
+	return &speller{fields: fields, constants: constants, source: source, names: map[string]*name{}, inner: map[*rows.Type]*speller{}}
 }
 
 // `advance` moves to the field that follows the field named `last`. It returns the entry for the new field's name, or nil at the
@@ -85,6 +88,7 @@ func (p *speller) lookUp(text []byte) *name {
 		}
 		if p.fields[i].Name != n.text {
 			n.exact = p.lookUp([]byte(p.fields[i].Name))
+			n.spelling = p.source.Spelling(p.fields.Names(), n.exact.text, n.text)
 		}
 	}
 	return n
@@ -122,16 +126,16 @@ func (p *speller) spell(object []byte) (_ []byte, changed bool, err error) {
 }
 
 // `rewrite` returns the new form of the object that `spell` has just examined.
-func (p *speller) rewrite(object []byte) (row []byte, err error) {
-	row, p.lacking = append(p.row[:0], '{'), append(p.lacking[:0], p.constants...)
+func (p *speller) rewrite(object []byte) ([]byte, error) {
+	row := append(p.row[:0], '{')
+	p.lacking = append(p.lacking[:0], p.constants...)
 	s := rows.Fields(object)
 	for n := p.advance(&s, &p.start); n != nil; n = p.advance(&s, n) {
-		label := n.label
-		if n.exact != nil && n.exact.seen != p.objects {
-			if n.exact.taken == p.objects {
-				return row, rows.InColumn(n.exact.text, rows.ErrRespelledTwice)
-			}
-			label, n.exact.taken = n.exact.label, p.objects
+		label, err := p.labelOf(n, s.Value, object)
+		if err != nil {
+			return row, rows.InColumn(n.exact.text, err)
+		} else if label == nil {
+			continue
 		}
 		if n.constant >= 0 {
 			p.lacking = slices.DeleteFunc(p.lacking, func(c rows.Constant) bool { return c.Name == p.constants[n.constant].Name })
@@ -144,6 +148,27 @@ func (p *speller) rewrite(object []byte) (row []byte, err error) {
 	return p.lacking.AddTo(rows.Close(row, '}'))
 }
 
+// labelOf returns the label under which a field of the current object is passed on. It returns nil if the field must be left out,
+// because the program would take it for another one.
+func (p *speller) labelOf(n *name, v rows.Value, object []byte) ([]byte, error) {
+	if n.exact == nil {
+		return n.label, nil
+	}
+	if n.exact.seen == p.objects {
+		exact, _ := rows.Field(object, n.exact.text) // `spell` has scanned the object
+		_, err := n.spelling.Fills(v, exact)
+		return n.label, err
+	}
+	if fills, _ := n.spelling.Fills(v, nil); !fills { // it fails only beside the exact name
+		return nil, nil
+	}
+	if n.exact.taken == p.objects {
+		return nil, rows.ErrRespelledTwice
+	}
+	n.exact.taken = p.objects
+	return n.exact.label, nil
+}
+
 // appendValue validates a value and appends it, with its field names spelled as in t. t may be nil. A value that is not of type t
 // is appended unchanged.
 func (p *speller) appendValue(dst []byte, v rows.Value, t *rows.Type) (_ []byte, changed bool, err error) {
@@ -152,7 +177,7 @@ func (p *speller) appendValue(dst []byte, v rows.Value, t *rows.Type) (_ []byte,
 		return append(dst, v...), false, nil
 	case t != nil && t.Kind == rows.Row && v[0] == '{':
 		if p.inner[t] == nil {
-			p.inner[t] = newSpeller(t.Fields, nil)
+			p.inner[t] = newSpeller(t.Fields, nil, p.source)
 		}
 		v, changed, err = p.inner[t].spell(v)
 		return append(dst, v...), changed, err

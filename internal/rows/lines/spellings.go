@@ -12,17 +12,17 @@ import (
 // `spellings` rewrites the dates and missing values of declared columns, which may be spelled as in CSV.
 type spellings struct {
 	textfile.DateSettings
-	columns    rows.Columns
-	indexes    map[string]int // the indexes of columns, by the names in the file
-	dateOrders map[string]string
-	converter  rows.Converter
+	columns   rows.Columns
+	indexes   map[string]int // the indexes of columns, by the names in the file
+	dates     map[string]textfile.DateColumn
+	converter rows.Converter
 	// `always` is set if only the program knows the types, so that no failed conversion shows which records need respelling.
 	always bool
 }
 
 // spellingsOf infers each column's date order from the start of a file.
 func (j *JSON) spellingsOf(start []byte) spellings {
-	s := spellings{DateSettings: j.Read.DateSettings, columns: j.Columns, dateOrders: map[string]string{}, indexes: map[string]int{}}
+	s := spellings{DateSettings: j.Read.DateSettings, columns: j.Columns, dates: map[string]textfile.DateColumn{}, indexes: map[string]int{}}
 	if j.Columns == nil {
 		s.converter.Zone = j.Zone // no later step gives local times their zone
 		s.columns = slices.DeleteFunc(slices.Clone(j.RowType), func(c rows.Column) bool { return !c.Type.Kind.Temporal() })
@@ -31,8 +31,14 @@ func (j *JSON) spellingsOf(start []byte) spellings {
 		return s
 	}
 	start = start[:min(len(start), textfile.HeadSize)]
+	var texts map[string][]string
 	if hasDayOrMonthFirst(start) {
-		s.learnDateOrders(start)
+		texts = s.datesIn(start)
+	}
+	for _, c := range s.columns {
+		if c.Type.Kind.Temporal() {
+			s.dates[c.Name] = s.Column(c.Name, texts[c.Name], j.Conventions)
+		}
 	}
 	s.always = j.Columns == nil && s.changeAny(start)
 	return s
@@ -48,7 +54,8 @@ func (s *spellings) changeAny(text []byte) bool {
 	return false
 }
 
-func (s *spellings) learnDateOrders(start []byte) {
+// datesIn returns the texts of each column of dates or times.
+func (s *spellings) datesIn(start []byte) map[string][]string {
 	texts := map[string][]string{}
 	for field := range textFields(start) {
 		if c := s.columnOf(field.Name); c != nil && c.Type.Kind.Temporal() {
@@ -56,9 +63,7 @@ func (s *spellings) learnDateOrders(start []byte) {
 			texts[c.Name] = append(texts[c.Name], string(text))
 		}
 	}
-	for name, all := range texts {
-		s.dateOrders[name] = textfile.DateOrderOf(all)
-	}
+	return texts
 }
 
 // hasDayOrMonthFirst reports whether any string in the text begins like 1/2/2026. Most files have none, and need no closer look.
@@ -143,7 +148,7 @@ func (s *spellings) value(c *rows.Column, v rows.Value) (rows.Value, error) {
 	case rows.MeansNull(text):
 		return rows.Value("null"), nil
 	case kind.Temporal():
-		iso, err := s.ISO(string(bytes.TrimSpace(text)), kind, s.dateOrders[c.Name])
+		iso, err := s.ISO(string(bytes.TrimSpace(text)), kind, s.dates[c.Name])
 		if err == nil && s.converter.Zone != nil && kind == rows.Instant && !c.Type.OptionalZone && !rows.HasOffset([]byte(iso)) {
 			return s.converter.Normalizer(&c.Type)(nil, rows.Quote(iso))
 		}

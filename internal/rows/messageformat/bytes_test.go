@@ -16,6 +16,7 @@ func TestEncoder_TellsBytesFromText(t *testing.T) {
 		d, e := decoder(t, r), encoder(t, r)
 		expect(t, decode(t, d, encode(e, `{"name":"\u0061Gk=","raw":"\u0061Gk="}`)), `{"name":"hi","raw":"aGk="}`)
 		expect(t, encode(e, `{"name":"\u002fw==","raw":""}`), "rejected: column name", "not UTF-8")
+		expect(t, encode(e, `{"name":"a","raw":"user"}`), "raw", "text-as-bytes")
 		expect(t, decode(t, d, encode(encoder(t, r, "text-as-bytes=utf8"), `{"name":"aGk=","raw":"hi"}`)), `{"name":"aGk=","raw":"aGk="}`)
 	}
 }

@@ -43,7 +43,7 @@ func TestAvro_ResolvesAsFastavro(t *testing.T) {
 		"type":{"type":"array","items":{"type":"record","name":"I","fields":[{"name":"m","type":{"type":"map","values":"float"}},{"name":"e","type":"E"}]}}}]}`
 	r := registrytest.Start(t)
 	r.Register("t-value", "AVRO", writer)
-	e, d := encoder(t, r), decoder(t, r, "registry.schema="+reader)
+	e, d := encoder(t, r, "text-as-bytes=base64"), decoder(t, r, "registry.schema="+reader)
 	message := encode(e, `{"gone":{"a":"b"},"old":3,"e":"B","u":"aGk="}`)
 	rowstest.Equal(t, "resolved", []string{decode(t, d, message)}, rowstest.Python(t, `import io, json, sys, fastavro, rowstest
 rowstest.show([fastavro.schemaless_reader(io.BytesIO(bytes.fromhex(sys.argv[1])[5:]), *map(json.loads, sys.argv[2:]))])`, message, writer, reader))
@@ -72,7 +72,7 @@ func TestProtobuf_InBothDirections(t *testing.T) {
 	require.NoError(t, err)
 	r := registrytest.Start(t)
 	r.Register("t-value", "PROTOBUF", base64.StdEncoding.EncodeToString(descriptor))
-	e := encoder(t, r, "registry.message=Shop.Order")
+	e := encoder(t, r, "registry.message=Shop.Order", "text-as-bytes=base64")
 	throughConfluent(t, r, e, "PROTOBUF", []string{emptyOrder, fullOrder}, []string{`{}`,
 		`{"id":"-9223372036854775808","serialNumber":"18446744073709551615","note":"","status":"PAID","weights":[1.5,"NaN"],"parts":{"-1":"aGk=","2":""},
 		"cash":false,"at":"1969-12-31T23:59:59.999999999Z","rate":0.0,"extra":{"a":[null,"é"]},"day":{"year":2024,"month":2,"day":29},

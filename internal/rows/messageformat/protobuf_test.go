@@ -34,6 +34,6 @@ func TestProtobuf_MapKeyOfTwoWireTypesFailsAlone(t *testing.T) {
 func FuzzProtobuf(f *testing.F) {
 	r := registrytest.Start(f)
 	r.Register("t-value", "PROTOBUF", load(f, "order.proto"))
-	e := encoder(f, r, "registry.message=shop.Shop.Order")
+	e := encoder(f, r, "registry.message=shop.Shop.Order", "text-as-bytes=base64")
 	fuzz(f, decoder(f, r), "0000000001", e, []byte(fullOrder), unhex(f, encode(e, fullOrder))[5:])
 }

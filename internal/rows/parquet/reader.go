@@ -32,13 +32,15 @@ type reader struct {
 
 // NewReader implements rows.FileFormat. A position is the number of rows already read from the file.
 func (f *Format) NewReader(file rows.File, position []byte) (_ rows.Reader, err error) {
-	r := &reader{file: file, converter: *f.SourceConverter(), pages: pageMemory{budget: file.Memory, tempDir: file.TempDir}, rowRoom: budget.LargeRecord}
+	s := f.FileSettings
+	s.Conventions = file.Conventions
+	r := &reader{file: file, converter: *s.SourceConverter(), pages: pageMemory{budget: file.Memory, tempDir: file.TempDir}, rowRoom: budget.LargeRecord}
 	defer r.catch(&err)
 	if err := rows.ParsePosition(position, &r.next); err != nil {
 		return nil, err
 	}
 	if file.Size > 0 {
-		members, err := r.project(r.readFooter(f.Read), f.FileSettings)
+		members, err := r.project(r.readFooter(f.Read), s)
 		if err != nil {
 			return nil, rows.Mismatched("%s: %v", file.Name, err)
 		}

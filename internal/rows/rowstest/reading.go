@@ -22,6 +22,7 @@ const (
 type Reading struct {
 	Columns string
 	Cases   []ReadingCase
+	Series  []ReadingSeries
 	Untyped []struct{ JSON, ID string }
 }
 
@@ -31,6 +32,20 @@ type ReadingCase struct {
 	JSON             *string
 	Near             []string
 	Except           map[string]string
+}
+
+// ReadingSeries has records that one reader gets in turn, and the result of each.
+type ReadingSeries struct {
+	Name        string
+	JSON, Gives []string
+}
+
+// Check passes the records to `read`, and checks its results as ReadingCase.Check does.
+func (s ReadingSeries) Check(t testing.TB, read func(record []byte) string) {
+	t.Helper()
+	for i, record := range s.JSON {
+		ReadingCase{Name: s.Name, Gives: s.Gives[i]}.Check(t, "", read([]byte(record)))
+	}
 }
 
 // ReadingTable returns the cases that all readers must agree on.

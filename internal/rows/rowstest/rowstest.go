@@ -5,10 +5,12 @@ package rowstest
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,7 +63,10 @@ names = [column[0] for column in result.description]
 rowstest.show(dict(zip(names, row)) for row in result.fetchall())`, append([]string{query}, parameters...)...)
 }
 
-// Golden returns the columns and rows of clients/conformance/rows.json.
+// goldenBytes matches the column of bytes in a golden row, up to the first character of its base64.
+var goldenBytes = regexp.MustCompile(`"data": "[^"]`)
+
+// Golden returns the columns and rows of clients/conformance/rows.json. Bytes are marked, as a client marks them for a sink.
 func Golden(t testing.TB) (columns string, rows []string) {
 	text, err := os.ReadFile(inModule(t, "clients/conformance/rows.json"))
 	require.NoError(t, err)
@@ -74,7 +79,9 @@ func Golden(t testing.TB) (columns string, rows []string) {
 		columns += ", " + c.Name + " " + c.Type
 	}
 	for _, row := range golden.Rows {
-		rows = append(rows, string(row))
+		rows = append(rows, goldenBytes.ReplaceAllStringFunc(string(row), func(start string) string {
+			return fmt.Sprintf(`%s\u%04x`, start[:len(start)-1], start[len(start)-1])
+		}))
 	}
 	return columns[2:], rows
 }

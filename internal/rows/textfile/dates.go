@@ -28,8 +28,38 @@ var (
 	errNumberAsDate  = rows.Reject("expected a date or time, got a number, whose unit is unknown; format the cells as dates, or declare a column of numbers")
 )
 
-// DateOrderOf infers the date order from the dates whose day is above 12. It returns "" unless those dates agree on an order.
-func DateOrderOf(cells []string) string {
+// DateColumn has what is known about the order of day and month in a column. The zero value knows nothing.
+type DateColumn struct {
+	// `order` is DMY, MDY, or "".
+	order      string
+	convention *rows.Convention
+}
+
+// The date orders that a column's values can show.
+var (
+	wayOfOrder = map[string]rows.Way{"DMY": rows.DayFirst, "MDY": rows.MonthFirst}
+	orderOfWay = map[rows.Way]string{rows.DayFirst: "DMY", rows.MonthFirst: "MDY"}
+)
+
+// Column infers the date order of a column from the first cells of a file, or else from what the source has shown before.
+func (d DateSettings) Column(name string, cells []string, source *rows.Conventions) DateColumn {
+	if d.DateOrder != "" {
+		return DateColumn{}
+	}
+	c := source.DateOrder(name)
+	return DateColumn{cmp.Or(dateOrderOf(cells), orderOfWay[c.Shown()]), c}
+}
+
+// Watched is like Column, but infers nothing.
+func (d DateSettings) Watched(name string, source *rows.Conventions) DateColumn {
+	return DateColumn{convention: d.Column(name, nil, source).convention}
+}
+
+// Order returns the inferred date order, or "".
+func (c DateColumn) Order() string { return c.order }
+
+// dateOrderOf infers the date order from the dates whose day is above 12. It returns "" unless those dates agree on an order.
+func dateOrderOf(cells []string) string {
 	var dayFirst, monthFirst bool
 	for _, cell := range cells {
 		if strings.IndexAny(cell, "-/. ") > 2 {
@@ -65,9 +95,8 @@ func monthNamed(name string) int {
 	return 0
 }
 
-// ISO rewrites a date or time of the given kind in ISO 8601, or else returns s unchanged. `found` is the result of DateOrderOf for
-// the value's column.
-func (d DateSettings) ISO(s string, kind rows.Kind, found string) (string, error) {
+// ISO rewrites a date or time of the given kind in ISO 8601, or else returns s unchanged.
+func (d DateSettings) ISO(s string, kind rows.Kind, c DateColumn) (string, error) {
 	if kind == rows.Time {
 		return isoClock(s), nil
 	}
@@ -80,7 +109,7 @@ func (d DateSettings) ISO(s string, kind rows.Kind, found string) (string, error
 	} else if m == nil {
 		return s, nil
 	}
-	iso, err := d.isoDate([3]string{m[1], m[3], m[4]}, m[2], cmp.Or(d.DateOrder, found))
+	iso, err := d.isoDate([3]string{m[1], m[3], m[4]}, m[2], c)
 	if m[5] != "" {
 		iso += "T" + isoClock(m[5])
 	}
@@ -88,8 +117,9 @@ func (d DateSettings) ISO(s string, kind rows.Kind, found string) (string, error
 }
 
 // isoDate puts the parts of a date in the order of ISO 8601. The converter validates the result.
-func (d DateSettings) isoDate(parts [3]string, separator, order string) (string, error) {
-	switch a, b := number(parts[0]), number(parts[1]); {
+func (d DateSettings) isoDate(parts [3]string, separator string, c DateColumn) (string, error) {
+	a, b, order := number(parts[0]), number(parts[1]), cmp.Or(d.DateOrder, c.order)
+	switch {
 	case monthNamed(parts[0]) > 0:
 		order = "MDY"
 	case len(parts[0]) == 4:
@@ -101,7 +131,11 @@ func (d DateSettings) isoDate(parts [3]string, separator, order string) (string,
 		order = "DMY"
 	case b > 12:
 		order = "MDY"
-	default:
+	}
+	if len(parts[2]) == 4 && len(parts[0]) < 4 {
+		c.note(a, b, order)
+	}
+	if order == "" {
 		return "", errAmbiguousDate
 	}
 	part := func(letter string) string { return parts[strings.Index(order, letter)] }
@@ -112,6 +146,19 @@ func (d DateSettings) isoDate(parts [3]string, separator, order string) (string,
 		year = strconv.Itoa(short.Year())
 	}
 	return fmt.Sprintf("%s-%02d-%02d", year, cmp.Or(number(part("M")), monthNamed(part("M"))), number(part("D"))), nil
+}
+
+// `note` tells the column's convention about a date that begins with the numbers a and b, and is read in the given order.
+func (c DateColumn) note(a, b int, order string) {
+	switch {
+	case a == b || min(a, b) < 1 || min(a, b) > 12:
+	case a > 12:
+		c.convention.Show(rows.DayFirst)
+	case b > 12:
+		c.convention.Show(rows.MonthFirst)
+	default:
+		c.convention.Choose(wayOfOrder[order])
+	}
 }
 
 // isoClock turns 1:05 PM into 13:05. It returns any other text unchanged.

@@ -260,6 +260,21 @@ func (in *Input) Resume(position []byte) error {
 	return nil
 }
 
+// EndsInLine implements rows.LineReader.
+func (in *Input) EndsInLine() (bool, error) { return in.LacksEnding("\r\n") }
+
+// LacksEnding reports whether the file ends in none of the given ASCII characters. It returns false for a compressed file, which is
+// damaged if it is cut off.
+func (in *Input) LacksEnding(characters string) (bool, error) {
+	if in.unpacker != nil {
+		return false, nil
+	}
+	tail := make([]byte, min(in.file.Size, 2))
+	err := in.file.ReadFull(tail, in.file.Size-int64(len(tail)))
+	tail = bytes.TrimSuffix(tail, []byte{0}) // of UTF-16
+	return !bytes.ContainsAny(tail[max(len(tail)-1, 0):], characters), err
+}
+
 // Place implements rows.Reader.
 func (in *Input) Place() rows.Place {
 	return rows.Place{File: in.file.Name, Unit: "line", Number: in.line}

@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -61,6 +62,9 @@ func omitRelations(o *planv1.Operator) {
 	s.FollowsClock = false
 	s.Assumptions = nil
 	s.Declaration = nil
+	if p := s.GetConnector().GetProperties(); p["columns"] != "" { // plans up to release 0.6.0 name no precision of times
+		p["columns"] = strings.ReplaceAll(p["columns"], allDigits, "")
+	}
 	if followsDatabase(o) {
 		o.Appends = false
 		s.Connector.Topics = nil

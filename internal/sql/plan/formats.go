@@ -8,11 +8,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/holdfast-io/holdfast/internal/lists"
+	"github.com/holdfast-io/holdfast/internal/rows"
 	"github.com/holdfast-io/holdfast/internal/sql/bind"
 	"github.com/holdfast-io/holdfast/internal/sql/catalog"
 	"github.com/holdfast-io/holdfast/internal/sql/logical"
 	planv1 "github.com/holdfast-io/holdfast/proto/holdfast/plan/v1"
 )
+
+// allDigits is the precision with which a format reads times. It would cut further digits, whereas the source's operator rounds.
+const allDigits = "(9)"
 
 // maxFormatDigits is the highest precision that a format's DECIMAL can declare.
 const maxFormatDigits = 38
@@ -74,6 +78,9 @@ func fieldsOf(columns []*planv1.Column, format string) (names, types []string) {
 			t = "JSON"
 		case column.Unit != "":
 			t = asWritten
+		case catalog.FormatKind(column.Type.Kind) != rows.Date && catalog.FormatKind(column.Type.Kind).Temporal():
+			name, constraint, _ := strings.Cut(t, " ")
+			t = strings.TrimSpace(name + allDigits + " " + constraint)
 		case column.Type.Kind == planv1.Kind_KIND_ARRAY: // a field of CSV may have PostgreSQL's text
 			t = strings.Replace(t, "JSON", asWritten, 1)
 		}

@@ -51,6 +51,8 @@ type edge struct {
 	// `row` is the sender's current row. In a `dry` run, the edge only finds out whether that row fails.
 	row value.Row
 	dry bool
+	// triesFirst is set if each row gets a dry run, because it could be left out after a part of it has passed. A source does that itself.
+	triesFirst bool
 }
 
 func (n *node) connect(receiver, input int) (err error) {
@@ -86,6 +88,7 @@ func (n *node) connect(receiver, input int) (err error) {
 	if err := e.compileExpansions(); err != nil {
 		return err
 	}
+	e.triesFirst = c.options.Skip && e.multiplies() && n.emitsFinal() && n.spec.GetSource() == nil
 	if e.keyOf, err = c.partitioning(to, e.local.side); err != nil {
 		return err
 	}
@@ -109,9 +112,12 @@ func (e *edge) put(row value.Row, weight int64) error {
 	e.expanded = 0
 	e.row = row
 	var err error
-	if e.fromTable && row.HasUnread() {
+	switch {
+	case e.fromTable && row.HasUnread():
 		err = e.putUnread(row, weight)
-	} else {
+	case e.triesFirst && !e.dry:
+		err = e.putWhole(row, weight)
+	default:
 		err = e.putFrom(0, row, weight)
 	}
 	e.row = nil

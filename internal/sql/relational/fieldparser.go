@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -27,12 +28,16 @@ type fieldParser struct {
 	dates     textfile.DateSettings
 	// formatsFirst is set if the rules of the formats take precedence over PostgreSQL's. `shifts` is set if they move a time in UTC.
 	formatsFirst, shifts bool
+	// `digits` is how many digits after the second reach PostgreSQL's rounding.
+	digits int
 	// `changes` is set if the records have Debezium's form.
 	changes bool
 	// `cells` has the columns of numbers whose fields `csv` leaves as text.
 	cells   []*planv1.Column
 	csv     csv.Format
 	scratch []byte
+	// `conventions` only finds fields that contradict each other, so that a value does not depend on where reading began.
+	conventions rows.Conventions
 }
 
 func newFieldParser(c *Chain, s *planv1.Source) (*fieldParser, error) {
@@ -46,6 +51,10 @@ func newFieldParser(c *Chain, s *planv1.Source) (*fieldParser, error) {
 		p.shifts = p.formatsFirst && zone != time.UTC
 	} else if c.session.Zone == value.UTC {
 		p.converter.Zone = time.UTC
+	}
+	p.digits = 9
+	if r := s.GetRelations()[0]; slices.ContainsFunc(r.GetKey(), func(i uint32) bool { return isTemporal(r.Columns[i].GetType()) }) {
+		p.digits = 6 // stored keys were cut, and a change must find its row
 	}
 	for _, column := range s.GetRelations()[0].GetColumns() {
 		i := p.csv.Columns.Find(catalog.PathOf(column)[0])
@@ -81,12 +90,13 @@ func (p *fieldParser) parse(column *planv1.Column, field rows.Value) (v value.Va
 	case isTemporal(t):
 		v, err = p.parseTime(column, field)
 	case t.Element != nil && isTemporal(t.Element):
-		return p.parseTimes(t, field)
+		return p.parseTimes(column, field)
 	case p.changes && value.IsDocument(t) && field.IsText(): // Debezium writes a string that holds the document
 		return p.parseContent(t, field)
 	case slices.Contains(p.cells, column):
 		var number string
-		if number, err = p.csv.PlainNumber(string(field.Unquoted())); err == nil {
+		number, err = p.csv.PlainNumber(column.GetName(), string(field.Unquoted()), &p.conventions)
+		if err = cmp.Or(p.conventions.Separator(column.GetName()).Conflict(), err); err == nil {
 			v, err = value.ParseJSON(p.session, t, rows.Quote(number))
 		}
 	default:
@@ -103,6 +113,9 @@ func (p *fieldParser) explain(t *planv1.Type, field rows.Value, cause error) err
 	kind := catalog.FormatKind(t.Kind)
 	if text, err := p.converter.Text(field, 0); err == nil && rows.MeansNull(text) && (kind.Numeric() || kind.Temporal() || kind == rows.Boolean) {
 		return nil
+	}
+	if text, err := p.converter.Text(field, 0); err == nil && bytes.IndexByte(text, 0) >= 0 {
+		return errNUL
 	}
 	if _, err := p.converter.Float(field, 64); err != nil && p.changes && kind == rows.Decimal {
 		return fmt.Errorf("%w; if this is Debezium's base64, let it write schemas, or set its decimal.handling.mode to string", cause)
@@ -140,6 +153,9 @@ func (p *fieldParser) parsePlain(column *planv1.Column, data []byte) (value.Valu
 	}
 	return p.parse(column, quoted)
 }
+
+// errNUL replaces PostgreSQL's message about an escape of JSON, which the input need not have.
+var errNUL = value.Errorf("22P05", "the value has a NUL character (U+0000), which SQL's text cannot hold; remove it from the input")
 
 var errNotText = errors.New("expected text in UTF-8, got other bytes, which a column of the type bytea can hold")
 

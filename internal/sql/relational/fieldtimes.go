@@ -2,6 +2,7 @@ package relational
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"strconv"
@@ -32,7 +33,7 @@ func (p *fieldParser) parseTime(column *planv1.Column, field rows.Value) (value.
 	case column.Unit != "" && (!field.IsText() || textfile.LooksNumeric(string(field.Unquoted()))):
 		return p.parseCount(t, catalog.Units[column.Unit], field)
 	case field.IsText():
-		return p.parseSpelledTime(t, field)
+		return p.parseSpelledTime(column.GetName(), t, field)
 	case p.changes && t.Kind == planv1.Kind_KIND_DATE: // Debezium has only one unit for dates
 		return p.parseCount(t, catalog.Units["days"], field)
 	case p.changes:
@@ -43,7 +44,7 @@ func (p *fieldParser) parseTime(column *planv1.Column, field rows.Value) (value.
 }
 
 // parseSpelledTime reads a time as the formats do, or else as PostgreSQL does.
-func (p *fieldParser) parseSpelledTime(t *planv1.Type, field rows.Value) (value.Value, error) {
+func (p *fieldParser) parseSpelledTime(column string, t *planv1.Type, field rows.Value) (value.Value, error) {
 	if !p.formatsFirst {
 		if v, err := value.ParseJSON(p.session, t, field); err == nil {
 			return v, nil
@@ -56,8 +57,8 @@ func (p *fieldParser) parseSpelledTime(t *planv1.Type, field rows.Value) (value.
 	if err != nil {
 		return value.Value{}, err
 	}
-	iso, err := p.dates.ISO(string(bytes.TrimSpace(text)), temporalKinds[t.Kind], "")
-	if err != nil {
+	iso, err := p.dates.ISO(string(bytes.TrimSpace(text)), temporalKinds[t.Kind], p.dates.Watched(column, &p.conventions))
+	if err = cmp.Or(p.conventions.DateOrder(column).Conflict(), err); err != nil {
 		return value.Value{}, err
 	}
 	v, err := p.parseISO(t, rows.Quote(iso))
@@ -71,7 +72,7 @@ func (p *fieldParser) parseSpelledTime(t *planv1.Type, field rows.Value) (value.
 }
 
 func (p *fieldParser) parseISO(t *planv1.Type, field rows.Value) (_ value.Value, err error) {
-	as := rows.Type{Kind: temporalKinds[t.Kind], Precision: 6}
+	as := rows.Type{Kind: temporalKinds[t.Kind], Precision: p.digits}
 	if as.Kind == rows.Date {
 		as.Kind = rows.Timestamp
 	}
@@ -82,12 +83,13 @@ func (p *fieldParser) parseISO(t *planv1.Type, field rows.Value) (_ value.Value,
 }
 
 // parseTimes reads an array of dates or times, each as a single one would be read.
-func (p *fieldParser) parseTimes(t *planv1.Type, list rows.Value) (value.Value, error) {
+func (p *fieldParser) parseTimes(column *planv1.Column, list rows.Value) (value.Value, error) {
+	t := column.GetType()
 	texts, err := value.ParseJSON(p.session, value.ArrayOf(value.TypeOf(planv1.Kind_KIND_TEXT)), list)
 	if err != nil {
 		return texts, err
 	}
-	element := &planv1.Column{Type: value.ElementOf(t)}
+	element := &planv1.Column{Name: column.GetName(), Type: value.ElementOf(t)}
 	if p.changes && element.Type.Kind == planv1.Kind_KIND_DATE {
 		element.Unit = "days"
 	}

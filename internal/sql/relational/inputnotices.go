@@ -33,13 +33,11 @@ type inputNotices struct {
 	names   []string
 	// `records` counts the records while a column is missing. atStep is that count at the last step.
 	records, atStep int
-	// comparesKeys is set until a record's key has differed from its primary key.
-	comparesKeys bool
 }
 
 func newInputNotices(n *node) *inputNotices {
 	s := n.spec.GetSource()
-	w := &inputNotices{node: n, source: s, planned: s.GetDeclaration().GetNotices(), comparesKeys: !FromProgram(n.spec)}
+	w := &inputNotices{node: n, source: s, planned: s.GetDeclaration().GetNotices()}
 	if FromProgram(n.spec) || s.GetConnector().GetProperties()["unknown-fields"] == "ignore" {
 		return w
 	}
@@ -126,11 +124,4 @@ func (w *inputNotices) remedyFor(field string) string {
 		return fmt.Sprintf("if you mean %q, correct the name or set the column's option field", near)
 	}
 	return ""
-}
-
-func (w *inputNotices) keyDiffers(column string) {
-	w.comparesKeys = false
-	w.report("key-differs", fmt.Sprintf("the key of a record of %q does not match its column %q, so a deletion by that key would miss the row. "+
-		`Set "key.format" if the keys are binary, or identify rows by their keys: k text OPTIONS (metadata 'key') PRIMARY KEY`,
-		w.source.GetRelations()[0].GetName(), column))
 }

@@ -24,6 +24,8 @@ type jsonReader struct {
 	notices  *inputNotices
 	// ignoresTombstones is as in the table's declaration.
 	ignoresTombstones bool
+	// comparesKeys is set for a topic. hasMismatch is set once a record's key has differed from its primary key.
+	comparesKeys, hasMismatch bool
 	// `fields` has the JSON of each column of the current record, whose value is `record`.
 	fields []rows.Value
 	record []byte
@@ -44,7 +46,9 @@ func newJSONReader(n *node) (*jsonReader, error) {
 	if r.changes {
 		r.envelope = (&rows.Converter{IgnoreUnknown: true, FoldNames: true}).NewBinder([]string{"op", "key", "before", "after"})
 	}
-	return r, nil
+	r.comparesKeys = !FromProgram(n.spec)
+	r.hasMismatch, err = restoreMismatch(n)
+	return r, err
 }
 
 // declaredColumns returns all columns of a source's table, or only the used ones if the plan has no others.
@@ -163,7 +167,7 @@ func (r *jsonReader) readChange(op tuple.Op, object rows.Value, partial bool) (_
 	for i := 0; i < len(c.row) && err == nil; i++ {
 		switch column := r.relation.GetColumns()[i]; {
 		case slices.Contains(r.relation.GetKey(), uint32(i)):
-			c.row[i], err = r.primaryColumn(i)
+			c.row[i], err = r.primaryColumn(i, op)
 		case op == tuple.Delete:
 		case partial && r.fields[i] == nil && column.GetMetadata() == "" && !column.GetInKey():
 			c.keep(i)
@@ -175,13 +179,16 @@ func (r *jsonReader) readChange(op tuple.Op, object rows.Value, partial bool) (_
 }
 
 // primaryColumn reads a column of the primary key from the record's value, or else from its key.
-func (r *jsonReader) primaryColumn(i int) (v value.Value, err error) {
+func (r *jsonReader) primaryColumn(i int, op tuple.Op) (v value.Value, err error) {
 	name := r.relation.GetColumns()[i].GetName()
 	if !r.fields[i].IsNull() {
-		if v, err = r.column(i); err == nil && r.notices.comparesKeys && !r.keys.agrees(i, r.fields[i], v) {
-			r.notices.keyDiffers(name)
+		if v, err = r.column(i); err == nil && r.comparesKeys && !r.hasMismatch {
+			r.hasMismatch = !r.keys.agrees(i, r.fields[i], v)
 		}
 		return v, err
+	}
+	if op == tuple.Delete && r.hasMismatch {
+		return v, errMismatch(name)
 	}
 	if v, err = r.keys.column(i); err != nil {
 		return v, fmt.Errorf("column %s: %w", name, err)

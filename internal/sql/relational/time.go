@@ -179,6 +179,7 @@ func (c *Chain) Snapshot() map[int][]byte {
 			}
 		}
 	}
+	c.snapshotMismatches(all)
 	return all
 }
 

@@ -143,10 +143,13 @@ type FunctionKind int32
 const (
 	FunctionKind_FUNCTION_KIND_UNSPECIFIED FunctionKind = 0
 	// It turns each record into any number of others.
-	FunctionKind_FUNCTION_KIND_MAP    FunctionKind = 1
+	FunctionKind_FUNCTION_KIND_MAP FunctionKind = 1
+	// It turns a change whose row it rejects into a delete, and passes all deletes.
 	FunctionKind_FUNCTION_KIND_FILTER FunctionKind = 2
 	// It combines each record with the result so far, as `sum` and `reduce` do without a window.
 	FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE FunctionKind = 3
+	// It passes each record on. The program has declared that the records are events, and do not update or delete rows.
+	FunctionKind_FUNCTION_KIND_EVENTS FunctionKind = 4
 )
 
 // Enum value maps for FunctionKind.
@@ -156,12 +159,14 @@ var (
 		1: "FUNCTION_KIND_MAP",
 		2: "FUNCTION_KIND_FILTER",
 		3: "FUNCTION_KIND_ROLLING_AGGREGATE",
+		4: "FUNCTION_KIND_EVENTS",
 	}
 	FunctionKind_value = map[string]int32{
 		"FUNCTION_KIND_UNSPECIFIED":       0,
 		"FUNCTION_KIND_MAP":               1,
 		"FUNCTION_KIND_FILTER":            2,
 		"FUNCTION_KIND_ROLLING_AGGREGATE": 3,
+		"FUNCTION_KIND_EVENTS":            4,
 	}
 )
 
@@ -2928,8 +2933,8 @@ type OperatorInput struct {
 	KeyType string `protobuf:"bytes,3,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// Set if the input is the table side of a join. Clusters before version 8 omit this field.
 	Table bool `protobuf:"varint,4,opt,name=table,proto3" json:"table,omitempty"`
-	// The kinds of the program's functions that the records have passed in the operator `operator_uid`. They serve only for the
-	// warnings in a SinkGuarantee, and never tell two jobs apart. Clusters before version 12 omit this field.
+	// The kinds of the program's functions that the records have passed in the operator `operator_uid`, in order. They show whether
+	// results follow updates and deletes, and never tell two jobs apart. Clusters before version 12 omit this field.
 	Functions     []FunctionKind `protobuf:"varint,5,rep,packed,name=functions,proto3,enum=holdfast.v1.FunctionKind" json:"functions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -4394,8 +4399,11 @@ type SubmitRequest struct {
 	DefaultIncremental bool `protobuf:"varint,40,opt,name=default_incremental,json=defaultIncremental,proto3" json:"default_incremental,omitempty"`
 	// Only nodes of release 0.6.0 read this field. Leave it unset.
 	TakesDefaults bool `protobuf:"varint,41,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// Refuse the submission if its job would start without state while a target has earlier output. Clients set this field with
+	// `fresh`, unless the user keeps that output.
+	NeedsEmptyTargets bool `protobuf:"varint,42,opt,name=needs_empty_targets,json=needsEmptyTargets,proto3" json:"needs_empty_targets,omitempty"`
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *SubmitRequest) Reset() {
@@ -4508,6 +4516,13 @@ func (x *SubmitRequest) GetDefaultIncremental() bool {
 func (x *SubmitRequest) GetTakesDefaults() bool {
 	if x != nil {
 		return x.TakesDefaults
+	}
+	return false
+}
+
+func (x *SubmitRequest) GetNeedsEmptyTargets() bool {
+	if x != nil {
+		return x.NeedsEmptyTargets
 	}
 	return false
 }
@@ -10980,7 +10995,9 @@ type SubmitSqlRequest struct {
 	// Replace results even if their topics no longer have the records from which they were computed.
 	AcceptLoss bool `protobuf:"varint,9,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
 	// Instead of running a script, maintain the views that `database` declares. `name` is required. From cluster version 13 on.
-	Serve         bool `protobuf:"varint,10,opt,name=serve,proto3" json:"serve,omitempty"`
+	Serve bool `protobuf:"varint,10,opt,name=serve,proto3" json:"serve,omitempty"`
+	// Start without state even if the target of an INSERT has the rows of the earlier job.
+	KeepOutput    bool `protobuf:"varint,11,opt,name=keep_output,json=keepOutput,proto3" json:"keep_output,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11081,6 +11098,13 @@ func (x *SubmitSqlRequest) GetAcceptLoss() bool {
 func (x *SubmitSqlRequest) GetServe() bool {
 	if x != nil {
 		return x.Serve
+	}
+	return false
+}
+
+func (x *SubmitSqlRequest) GetKeepOutput() bool {
+	if x != nil {
+		return x.KeepOutput
 	}
 	return false
 }
@@ -11822,7 +11846,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aoptions\x18\x03 \x03(\v2&.holdfast.v1.StateBackend.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe5\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x04\n" +
 	"\rSubmitRequest\x12(\n" +
 	"\x04spec\x18\x01 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x122\n" +
@@ -11835,7 +11859,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\tstands_by\x18\t \x01(\bR\bstandsBy\x12'\n" +
 	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\x12/\n" +
 	"\x13default_incremental\x18( \x01(\bR\x12defaultIncremental\x12%\n" +
-	"\x0etakes_defaults\x18) \x01(\bR\rtakesDefaults\"\x82\x02\n" +
+	"\x0etakes_defaults\x18) \x01(\bR\rtakesDefaults\x12.\n" +
+	"\x13needs_empty_targets\x18* \x01(\bR\x11needsEmptyTargets\"\x82\x02\n" +
 	"\vRestoreFrom\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x127\n" +
 	"\x18allow_non_restored_state\x18\x02 \x01(\bR\x15allowNonRestoredState\x125\n" +
@@ -12439,7 +12464,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18ReportProcessExitRequest\x12\x1d\n" +
 	"\n" +
 	"process_id\x18\x01 \x01(\tR\tprocessId\"\x1b\n" +
-	"\x19ReportProcessExitResponse\"\xec\x03\n" +
+	"\x19ReportProcessExitResponse\"\x8d\x04\n" +
 	"\x10SubmitSqlRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12G\n" +
@@ -12453,7 +12478,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\vaccept_loss\x18\t \x01(\bR\n" +
 	"acceptLoss\x12\x14\n" +
 	"\x05serve\x18\n" +
-	" \x01(\bR\x05serve\x1a;\n" +
+	" \x01(\bR\x05serve\x12\x1f\n" +
+	"\vkeep_output\x18\v \x01(\bR\n" +
+	"keepOutput\x1a;\n" +
 	"\rDatabaseEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a;\n" +
@@ -12503,12 +12530,13 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x1bOPERATOR_KIND_INTERVAL_JOIN\x10\x03\x12\x1c\n" +
 	"\x18OPERATOR_KIND_TABLE_JOIN\x10\x04\x12\"\n" +
 	"\x1eOPERATOR_KIND_TABLE_JOIN_AS_OF\x10\x05\x12\x1a\n" +
-	"\x16OPERATOR_KIND_BUILT_IN\x10\x06*\x83\x01\n" +
+	"\x16OPERATOR_KIND_BUILT_IN\x10\x06*\x9d\x01\n" +
 	"\fFunctionKind\x12\x1d\n" +
 	"\x19FUNCTION_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11FUNCTION_KIND_MAP\x10\x01\x12\x18\n" +
 	"\x14FUNCTION_KIND_FILTER\x10\x02\x12#\n" +
-	"\x1fFUNCTION_KIND_ROLLING_AGGREGATE\x10\x03*\xb6\x01\n" +
+	"\x1fFUNCTION_KIND_ROLLING_AGGREGATE\x10\x03\x12\x18\n" +
+	"\x14FUNCTION_KIND_EVENTS\x10\x04*\xb6\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x18\n" +
 	"\x14PARTITIONING_FORWARD\x10\x01\x12\x15\n" +

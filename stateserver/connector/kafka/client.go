@@ -30,6 +30,8 @@ type Client struct {
 	node     string
 	// throttled maps each broker id to the time until which a quota forbids sending to that broker.
 	throttled sync.Map
+	// letterTopics has the names of the topics for dead letters, which the brokers may create.
+	letterTopics sync.Map
 }
 
 // Option configures a Client.

@@ -3,6 +3,7 @@ package kafka
 
 import (
 	"context"
+	"strings"
 
 	"github.com/holdfast-io/holdfast/internal/refcount"
 	"github.com/holdfast-io/holdfast/internal/rows/messageformat"
@@ -44,6 +45,9 @@ func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Sp
 	})
 	if err != nil {
 		return nil, err
+	}
+	if strings.HasSuffix(a.OperatorUID, "-dead-letters") {
+		client.letterTopics.Store(spec.Topics[0], true)
 	}
 	t := client.target(a.SinkID, spec.Topics, a.Log, release)
 	if format != nil {

@@ -60,7 +60,10 @@ func (c *Client) leadersOf(ctx context.Context, topics []string) ([]leaders, err
 	}
 	req := kmsg.NewPtrMetadataRequest()
 	req.IncludeTopicAuthorizedOperations = true
+	req.AllowAutoTopicCreation = true
 	for _, name := range topics {
+		_, takesLetters := c.letterTopics.Load(name)
+		req.AllowAutoTopicCreation = req.AllowAutoTopicCreation && takesLetters
 		t := kmsg.NewMetadataRequestTopic()
 		t.Topic = kmsg.StringPtr(name)
 		req.Topics = append(req.Topics, t)

@@ -50,16 +50,15 @@ func openLedger(ctx context.Context, to *target, empty bool) (*ledger, error) {
 func (l *ledger) resolve(ctx context.Context, out *publish.Output, reader *rowReader, f func(record) error) error {
 	l.used = l.stored
 	var waiting []publish.Row
-	size, lacking := 0, false
+	size := 0
 	err := out.Rows(ctx, func(r publish.Row) (err error) {
-		if r.Stamp != nil && !l.used && !lacking {
-			l.used, err = l.create(ctx)
-			lacking = !l.used
+		if r.Stamp != nil && !l.used {
+			if err := pgsession.Provisional.EnsureUsable(ctx, l.to.DB); err != nil {
+				return err
+			}
+			l.used = true
 		}
-		switch {
-		case err != nil, !l.used && r.Stamp != nil && r.Key == nil && r.Value == nil:
-			return err
-		case !l.used:
+		if !l.used {
 			return f(record{Row: r})
 		}
 		waiting, size = append(waiting, r), size+len(r.Key)+len(r.Value)
@@ -76,20 +75,6 @@ func (l *ledger) resolve(ctx context.Context, out *publish.Output, reader *rowRe
 		return err
 	}
 	return l.settle(ctx, out, f)
-}
-
-// `create` makes sure that the ledger table exists. A sink that may not create the table continues without applying withdrawals.
-func (l *ledger) create(ctx context.Context) (exists bool, err error) {
-	isRefusal := func(err error) bool {
-		p, isProblem := errors.AsType[*publish.Problem](err)
-		return isProblem && p.Metadata[pgsession.StopsSubscriber] == ""
-	}
-	refusal, err := l.to.DB.Attempt(ctx, isRefusal, func() error { return pgsession.Provisional.Ensure(ctx, l.to.DB) })
-	if refusal != nil && !l.to.lacksLedger {
-		l.to.lacksLedger = true
-		l.to.Log.Warn("rows of retracted results stay in the table, because " + refusal.Error())
-	}
-	return refusal == nil && err == nil, err
 }
 
 // `entry` is an output row together with the information that the ledger needs about the row.

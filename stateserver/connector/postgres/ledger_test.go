@@ -125,3 +125,19 @@ func TestU4_ACoveredRowComesBackAsItWas(t *testing.T) {
 	d.expect(t, query, before...)
 	d.expect(t, "SELECT count(*) FROM holdfast_provisional", "0")
 }
+
+func TestLedger_ASinkStopsUntilItHasTheTable(t *testing.T) {
+	d := start(t)
+	d.Query(t, "CREATE TABLE t (id int PRIMARY KEY, n int)")
+	sink := d.sink("t", "key", "id")
+	sink.Publish(t)
+	sink.Write(t, `{"id":0,"n":0}`)
+	d.Query(t, "RESET ROLE; ALTER DATABASE shop OWNER TO postgres; REVOKE CREATE ON SCHEMA public FROM PUBLIC, app")
+	sink.Complete(t, stamped(1, 1, 1, 1))
+	sink.AwaitProblem(t, "CREATE TABLE IF NOT EXISTS holdfast_provisional")
+	d.expect(t, "SELECT id FROM t", "0")
+	d.Query(t, "RESET ROLE; GRANT CREATE ON SCHEMA public TO app")
+	sink.Complete(t, withdrawal(1, 1))
+	sink.AwaitPublished(t, 3)
+	d.expect(t, "SELECT id FROM t", "0")
+}

@@ -18,7 +18,7 @@ import (
 func TestRows(t *testing.T) {
 	d := start(t)
 	for name, run := range map[string]func(*testing.T){
-		"Golden": d.golden, "LongNumbers": d.longNumbers, "Types": d.types, "Dialects": d.dialects, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
+		"Golden": d.golden, "TextAsBytes": d.textAsBytes, "LongNumbers": d.longNumbers, "Types": d.types, "Dialects": d.dialects, "Traps": d.traps, "Names": d.names, "Defaults": d.defaults, "EqualKeys": d.equalKeys,
 		"NamesAsInSQL": d.namesAsInSQL, "DeferrableKey": d.deferrableKey, "Views": d.views, "Composites": d.composites,
 		"Rules": d.rules, "NullKeys": d.nullKeys, "Partitions": d.partitions,
 		"Changelog": d.changelog, "SchemaIsFixed": d.schemaIsFixed, "FoldingEqualsRowByRow": d.folding, "FoldingBeyondMemory": d.foldingBeyondMemory,
@@ -49,6 +49,17 @@ func (d database) golden(t *testing.T) {
 			d.expect(t, "TABLE "+table+" ORDER BY id", d.Query(t, fmt.Sprintf(`SELECT r.* FROM json_array_elements($j$[%s]$j$) j,
 				jsonb_populate_record(NULL::%s, j::jsonb || jsonb_build_object('single', j->>'single', 'wide', j->>'wide', 'data', decode(j->>'data', 'base64'))) r ORDER BY id`, strings.Join(golden, ","), table))...)
 		})
+}
+
+// The oracle is PostgreSQL's own conversion of the text.
+func (d database) textAsBytes(t *testing.T) {
+	d.bothWays(t, "body bytea", func(sink publishtest.Connected, table string) {
+		sink.Write(t, `{"id":1,"body":"a user"}`, `{"id":2,"body":"\\x6869"}`, `{"id":3,"body":"\u0061Gk="}`)
+		want := d.Query(t, `VALUES (1, 'a user'::bytea), (2, '\x6869'), (3, 'hi')`)
+		sink.Complete(t, publishtest.Rows(`{"id":4,"body":"user"}`))
+		sink.AwaitProblem(t, "text-as-bytes")
+		d.expect(t, "TABLE "+table+" ORDER BY id", want...)
+	})
 }
 
 // A numeric without a precision takes more digits than other decimals of rows, up to the server's limit.

@@ -20,8 +20,6 @@ type target struct {
 	*pgsession.Committer
 	// emptyLedgerAt is the marker of this publisher's last commit, if that commit left no provisional rows.
 	emptyLedgerAt string
-	// lacksLedger is set once the user has been told that the ledger cannot be created.
-	lacksLedger bool
 	// waitingSince is when the current commit first waited for another sink, or zero.
 	waitingSince time.Time
 }

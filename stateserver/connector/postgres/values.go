@@ -59,7 +59,7 @@ func (c column) scalarEncoder(conv *rows.Converter, d dialect) encoder {
 	case pgtype.JSONOID, pgtype.JSONBOID:
 		return jsonEncoder(conv, d)
 	case pgtype.ByteaOID:
-		return bytesEncoder(conv)
+		return bytesEncoder(conv, d)
 	case pgtype.TextOID, pgtype.VarcharOID, pgtype.BPCharOID:
 		return textEncoder(conv, max(c.modifier-modifierOffset, 0))
 	case pgtype.NameOID:
@@ -122,7 +122,10 @@ func bitEncoder(text encoder) encoder {
 
 // bytesEncoder returns an encoder that accepts bytes in the encoding that rows use, as well as in PostgreSQL's hexadecimal
 // notation.
-func bytesEncoder(conv *rows.Converter) encoder {
+func bytesEncoder(conv *rows.Converter, d dialect) encoder {
+	if d.ofChange && conv.TextAsBytes == rows.AsAuto { // a change event has its bytes in base64
+		conv = &rows.Converter{TextAsBytes: "base64"}
+	}
 	return func(dst []byte, v rows.Value) ([]byte, error) {
 		b, err := conv.Bytes(v, 0)
 		if digits, isHex := bytes.CutPrefix(v.Unquoted(), []byte(`\\x`)); isHex && conv.TextAsBytes != rows.AsUTF8 {

@@ -32,6 +32,7 @@ class FunctionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FUNCTION_KIND_MAP: _ClassVar[FunctionKind]
     FUNCTION_KIND_FILTER: _ClassVar[FunctionKind]
     FUNCTION_KIND_ROLLING_AGGREGATE: _ClassVar[FunctionKind]
+    FUNCTION_KIND_EVENTS: _ClassVar[FunctionKind]
 
 class Partitioning(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -203,6 +204,7 @@ FUNCTION_KIND_UNSPECIFIED: FunctionKind
 FUNCTION_KIND_MAP: FunctionKind
 FUNCTION_KIND_FILTER: FunctionKind
 FUNCTION_KIND_ROLLING_AGGREGATE: FunctionKind
+FUNCTION_KIND_EVENTS: FunctionKind
 PARTITIONING_UNSPECIFIED: Partitioning
 PARTITIONING_FORWARD: Partitioning
 PARTITIONING_HASH: Partitioning
@@ -875,7 +877,7 @@ class StateBackend(_message.Message):
     def __init__(self, name: _Optional[str] = ..., memory_max_size: _Optional[int] = ..., options: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class SubmitRequest(_message.Message):
-    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental", "takes_defaults")
+    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental", "takes_defaults", "needs_empty_targets")
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBMISSION_ID_FIELD_NUMBER: _ClassVar[int]
     RESTORE_FIELD_NUMBER: _ClassVar[int]
@@ -888,6 +890,7 @@ class SubmitRequest(_message.Message):
     OWN_PARALLELISM_FIELD_NUMBER: _ClassVar[int]
     DEFAULT_INCREMENTAL_FIELD_NUMBER: _ClassVar[int]
     TAKES_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
+    NEEDS_EMPTY_TARGETS_FIELD_NUMBER: _ClassVar[int]
     spec: JobSpec
     submission_id: str
     restore: RestoreFrom
@@ -900,7 +903,8 @@ class SubmitRequest(_message.Message):
     own_parallelism: _containers.RepeatedScalarFieldContainer[str]
     default_incremental: bool
     takes_defaults: bool
-    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ...) -> None: ...
+    needs_empty_targets: bool
+    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ..., needs_empty_targets: _Optional[bool] = ...) -> None: ...
 
 class RestoreFrom(_message.Message):
     __slots__ = ("path", "allow_non_restored_state", "claim_mode", "output_mode", "job", "checkpoint_id")
@@ -2031,7 +2035,7 @@ class ReportProcessExitResponse(_message.Message):
     def __init__(self) -> None: ...
 
 class SubmitSqlRequest(_message.Message):
-    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove", "accept_loss", "serve")
+    __slots__ = ("text", "name", "database", "directory", "settings", "rebuild", "request_id", "remove", "accept_loss", "serve", "keep_output")
     class DatabaseEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -2056,6 +2060,7 @@ class SubmitSqlRequest(_message.Message):
     REMOVE_FIELD_NUMBER: _ClassVar[int]
     ACCEPT_LOSS_FIELD_NUMBER: _ClassVar[int]
     SERVE_FIELD_NUMBER: _ClassVar[int]
+    KEEP_OUTPUT_FIELD_NUMBER: _ClassVar[int]
     text: str
     name: str
     database: _containers.ScalarMap[str, str]
@@ -2066,7 +2071,8 @@ class SubmitSqlRequest(_message.Message):
     remove: bool
     accept_loss: bool
     serve: bool
-    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ..., accept_loss: _Optional[bool] = ..., serve: _Optional[bool] = ...) -> None: ...
+    keep_output: bool
+    def __init__(self, text: _Optional[str] = ..., name: _Optional[str] = ..., database: _Optional[_Mapping[str, str]] = ..., directory: _Optional[str] = ..., settings: _Optional[_Mapping[str, str]] = ..., rebuild: _Optional[bool] = ..., request_id: _Optional[str] = ..., remove: _Optional[bool] = ..., accept_loss: _Optional[bool] = ..., serve: _Optional[bool] = ..., keep_output: _Optional[bool] = ...) -> None: ...
 
 class SubmitSqlResponse(_message.Message):
     __slots__ = ("name", "job_id", "joined", "bounded", "warnings", "explanation", "dropped", "output_uid", "columns")

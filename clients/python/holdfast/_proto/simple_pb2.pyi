@@ -13,6 +13,7 @@ class FunctionKind(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     FUNCTION_KIND_MAP: _ClassVar[FunctionKind]
     FUNCTION_KIND_FILTER: _ClassVar[FunctionKind]
     FUNCTION_KIND_ROLLING_AGGREGATE: _ClassVar[FunctionKind]
+    FUNCTION_KIND_EVENTS: _ClassVar[FunctionKind]
 
 class Partitioning(int, metaclass=_enum_type_wrapper.EnumTypeWrapper):
     __slots__ = ()
@@ -82,6 +83,7 @@ FUNCTION_KIND_UNSPECIFIED: FunctionKind
 FUNCTION_KIND_MAP: FunctionKind
 FUNCTION_KIND_FILTER: FunctionKind
 FUNCTION_KIND_ROLLING_AGGREGATE: FunctionKind
+FUNCTION_KIND_EVENTS: FunctionKind
 PARTITIONING_UNSPECIFIED: Partitioning
 PARTITIONING_BY_KEY: Partitioning
 PARTITIONING_CO_PARTITIONED: Partitioning
@@ -264,7 +266,7 @@ class End(_message.Message):
     def __init__(self, exit_status: _Optional[int] = ..., message: _Optional[str] = ..., reason: _Optional[str] = ..., job_status: _Optional[str] = ...) -> None: ...
 
 class Plan(_message.Message):
-    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports", "withdrawals", "holds", "takes_defaults")
+    __slots__ = ("job_name", "steps", "settings", "environment", "config_file", "release", "client", "ticket", "max_parallelism", "dead_letters", "attach", "submitted", "dead_letter_rows", "host", "pid", "reports", "withdrawals", "holds", "takes_defaults", "sorts_keys")
     class SettingsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -298,6 +300,7 @@ class Plan(_message.Message):
     WITHDRAWALS_FIELD_NUMBER: _ClassVar[int]
     HOLDS_FIELD_NUMBER: _ClassVar[int]
     TAKES_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
+    SORTS_KEYS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     steps: _containers.RepeatedCompositeFieldContainer[Step]
     settings: _containers.ScalarMap[str, str]
@@ -317,7 +320,8 @@ class Plan(_message.Message):
     withdrawals: bool
     holds: bool
     takes_defaults: bool
-    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ..., withdrawals: _Optional[bool] = ..., holds: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ...) -> None: ...
+    sorts_keys: bool
+    def __init__(self, job_name: _Optional[str] = ..., steps: _Optional[_Iterable[_Union[Step, _Mapping]]] = ..., settings: _Optional[_Mapping[str, str]] = ..., environment: _Optional[_Mapping[str, str]] = ..., config_file: _Optional[str] = ..., release: _Optional[str] = ..., client: _Optional[str] = ..., ticket: _Optional[bytes] = ..., max_parallelism: _Optional[int] = ..., dead_letters: _Optional[_Union[KafkaSink, _Mapping]] = ..., attach: _Optional[bool] = ..., submitted: _Optional[_Union[SubmittedJob, _Mapping]] = ..., dead_letter_rows: _Optional[_Union[ConnectorSink, _Mapping]] = ..., host: _Optional[str] = ..., pid: _Optional[int] = ..., reports: _Optional[bool] = ..., withdrawals: _Optional[bool] = ..., holds: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ..., sorts_keys: _Optional[bool] = ...) -> None: ...
 
 class SubmittedJob(_message.Message):
     __slots__ = ("job_id", "slots")
@@ -771,7 +775,7 @@ class Records(_message.Message):
     def __init__(self, count: _Optional[int] = ..., values: _Optional[_Union[Column, _Mapping]] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., timestamps: _Optional[_Iterable[int]] = ..., headers: _Optional[_Union[Column, _Mapping]] = ..., topics: _Optional[_Union[Column, _Mapping]] = ..., partitions: _Optional[_Iterable[int]] = ..., offsets: _Optional[_Iterable[int]] = ..., window_starts: _Optional[_Iterable[int]] = ..., window_ends: _Optional[_Iterable[int]] = ..., rights: _Optional[_Union[Column, _Mapping]] = ..., revisions: _Optional[_Union[Column, _Mapping]] = ...) -> None: ...
 
 class Call(_message.Message):
-    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll", "peeks", "may_postpone", "next_instance")
+    __slots__ = ("id", "kind", "instance", "step", "open", "records", "argument", "keys", "key_indexes", "states", "watermark", "processing_time", "checkpoint_id", "round", "key_spans", "left_out", "poll", "peeks", "may_postpone", "next_instance", "undone_calls")
     class PeeksEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -799,6 +803,7 @@ class Call(_message.Message):
     PEEKS_FIELD_NUMBER: _ClassVar[int]
     MAY_POSTPONE_FIELD_NUMBER: _ClassVar[int]
     NEXT_INSTANCE_FIELD_NUMBER: _ClassVar[int]
+    UNDONE_CALLS_FIELD_NUMBER: _ClassVar[int]
     id: int
     kind: CallKind
     instance: int
@@ -819,7 +824,8 @@ class Call(_message.Message):
     peeks: _containers.ScalarMap[str, int]
     may_postpone: bool
     next_instance: int
-    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ..., peeks: _Optional[_Mapping[str, int]] = ..., may_postpone: _Optional[bool] = ..., next_instance: _Optional[int] = ...) -> None: ...
+    undone_calls: int
+    def __init__(self, id: _Optional[int] = ..., kind: _Optional[_Union[CallKind, str]] = ..., instance: _Optional[int] = ..., step: _Optional[int] = ..., open: _Optional[_Union[Open, _Mapping]] = ..., records: _Optional[_Union[Records, _Mapping]] = ..., argument: _Optional[int] = ..., keys: _Optional[_Union[Column, _Mapping]] = ..., key_indexes: _Optional[_Iterable[int]] = ..., states: _Optional[_Iterable[_Union[Column, _Mapping]]] = ..., watermark: _Optional[int] = ..., processing_time: _Optional[int] = ..., checkpoint_id: _Optional[int] = ..., round: _Optional[int] = ..., key_spans: _Optional[_Iterable[int]] = ..., left_out: _Optional[_Iterable[_Union[Read, _Mapping]]] = ..., poll: _Optional[_Union[Poll, _Mapping]] = ..., peeks: _Optional[_Mapping[str, int]] = ..., may_postpone: _Optional[bool] = ..., next_instance: _Optional[int] = ..., undone_calls: _Optional[int] = ...) -> None: ...
 
 class Poll(_message.Message):
     __slots__ = ("split", "cursor", "limit")
@@ -864,7 +870,7 @@ class Found(_message.Message):
     def __init__(self, instance: _Optional[int] = ..., value: _Optional[bytes] = ..., whole: _Optional[bool] = ..., error: _Optional[str] = ...) -> None: ...
 
 class Open(_message.Message):
-    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain", "source_values", "prefixes", "defaults")
+    __slots__ = ("job_name", "subtask_index", "parallelism", "attempt", "operator_states", "restored", "custom_parallelism", "local_outputs", "chain", "source_values", "prefixes", "defaults", "sorts_keys")
     class CustomParallelismEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -884,6 +890,7 @@ class Open(_message.Message):
     SOURCE_VALUES_FIELD_NUMBER: _ClassVar[int]
     PREFIXES_FIELD_NUMBER: _ClassVar[int]
     DEFAULTS_FIELD_NUMBER: _ClassVar[int]
+    SORTS_KEYS_FIELD_NUMBER: _ClassVar[int]
     job_name: str
     subtask_index: int
     parallelism: int
@@ -896,7 +903,8 @@ class Open(_message.Message):
     source_values: bool
     prefixes: bool
     defaults: str
-    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ..., source_values: _Optional[bool] = ..., prefixes: _Optional[bool] = ..., defaults: _Optional[str] = ...) -> None: ...
+    sorts_keys: bool
+    def __init__(self, job_name: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_states: _Optional[_Iterable[bytes]] = ..., restored: _Optional[bool] = ..., custom_parallelism: _Optional[_Mapping[int, int]] = ..., local_outputs: _Optional[_Iterable[int]] = ..., chain: _Optional[int] = ..., source_values: _Optional[bool] = ..., prefixes: _Optional[bool] = ..., defaults: _Optional[str] = ..., sorts_keys: _Optional[bool] = ...) -> None: ...
 
 class Answer(_message.Message):
     __slots__ = ("id", "outputs", "changes", "timers", "operator_states", "failure", "more", "read", "splits", "polled", "samples", "postponed", "next")

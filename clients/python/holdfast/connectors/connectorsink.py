@@ -14,6 +14,7 @@ from holdfast.engine.chain.task import Task
 from holdfast.engine.edgecodec.crossing import Typed
 from holdfast.engine.records.origins import Came
 from holdfast.engine.records.stamps import Label, Withdrawal, header_of
+from holdfast.engine.rowcodec.names import fold
 from holdfast.engine.rowcodec.rows import NULL
 from holdfast.engine.rowcodec.rowvalues import to_json, to_row
 from holdfast.engine.statecodec.copies import UNCHANGING
@@ -138,8 +139,24 @@ class ConnectorSink:
                 raise ValueError(f"{self._lacks_key()}; use the source table's key, or give that table REPLICA IDENTITY FULL")
             return self._deletion(value.key, value.before)
         old = self._key_in(value.before)
+        if old is None and value.op == "u" and value.key:
+            self._check_logged(value)
         moved = old is not None and self._key_in(value.after) not in (old, None)
         return [(old, None)] * moved + [(CHANGE_MARK, to_row(value.after))]
+
+    def _check_logged(self, update: Change[Any]) -> None:
+        """Fails an update without a former row, if it may have moved its row to another key of the sink. If the row does not have
+        the update's own key, the program has converted that key."""
+        own = update.key or {}
+        if all(name in own for name in self._key):
+            return
+        folded = set(map(fold, own))
+        lacking = [name for name in self._key if fold(name) not in folded]
+        if lacking and folded <= set(map(fold, msgspec.json.decode(to_row(update.after), type=dict[str, msgspec.Raw]))):
+            raise ValueError(
+                f"the update has no former value for the column {lacking[0]} of the sink's key, so it could leave the old row "
+                "behind; use the source table's key, or give that table REPLICA IDENTITY FULL and start from scratch"
+            )
 
     def _deletion(self, *rows: Any) -> Cells:
         for key in filter(None, map(self._key_in, rows)):

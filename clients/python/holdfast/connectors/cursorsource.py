@@ -18,7 +18,7 @@ class Page:
 
     values: Iterable[Any] = ()
     cursor: str | None = None
-    """The position at which the next read continues, at most 2 KiB. If it is omitted, the cursor is unchanged."""
+    """The position at which the next read continues, at most 2 KiB. Only an empty or last page may leave it unchanged."""
     end: bool = False
     """The split has no more values, and is never read again."""
     wait: Duration = 0
@@ -30,7 +30,7 @@ class CursorSource:
 
         def read(split, cursor, limit):
             tickets, token = helpdesk.list(cursor, limit)
-            return Page(tickets, token)
+            return Page(tickets, token, end=not token)
 
     The cursor is empty at first. Each value counts exactly once if reading from a cursor again returns the values after that
     cursor. `splits` lists the names of up to 1,000 parts, each with its own cursor, or is a function that returns the names. Each

@@ -24,7 +24,7 @@ def _url(path: Path) -> str:
 
 
 class FileSource(ConnectorSource):
-    """Reads rows from one file, from all files below a directory, or from the files that match a pattern. Each file is read once:
+    """Reads rows from one file, from all files below a directory, or from the files that match a pattern. Each row is read once:
 
         orders = env.from_source(FileSource("data/orders/*.csv", Csv(), event_time="at"), Order)
 

@@ -16,7 +16,7 @@ from holdfast.engine.chain.operators import Operator
 from holdfast.engine.edgecodec.crossing import Crossing, Pickled
 from holdfast.engine.records.failures import stack, text, wire_text
 from holdfast.engine.transport.sinks import octets
-from holdfast.errors import USER_CODE
+from holdfast.errors import USER_CODE, UnreadableError
 from holdfast.functions import instance, method
 from holdfast.schemas import NO_VALUE
 from holdfast.timewindows import milliseconds
@@ -49,6 +49,11 @@ class Pages:
         if not isinstance(page, Page) or not isinstance(page.cursor, (str, type(None))):
             raise TypeError(f"a source must return a Page whose cursor is a str, but returned {page!r:.100}")
         answers = [simple.Answer(more=True, outputs=[_output(part)]) for part in self._parts(page) if part]
+        if answers and not page.end and (page.cursor or "") in ("", call.poll.cursor.decode()):
+            raise UnreadableError(
+                "the page has values but no new cursor, so it would be read again for ever; "
+                "return the cursor after these values, or set end=True on the last page"
+            )
         wait = milliseconds("the wait of a page", page.wait, 0)
         return [*answers, simple.Answer(polled=simple.Polled(cursor=octets(page.cursor), end=bool(page.end), wait_ms=wait))]
 
@@ -167,6 +172,7 @@ class Calls:
                 except USER_CODE as error:
                     said = {"message": text(error), "exception": type(error).__name__, "stack": stack(error)}
                     answers = [simple.Answer(failure={name: wire_text(value) for name, value in said.items()})]
+                    answers[0].failure.unreadable = call.kind == simple.CALL_KIND_POLL and isinstance(error, UnreadableError)
                 for answer in answers:
                     answer.id = call.id
                     self._send(simple.RunRequest(answer=answer))

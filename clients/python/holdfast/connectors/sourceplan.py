@@ -88,13 +88,13 @@ def _reading(node: Node, dead_letters: bool) -> Crossing:
             raise JobProgramError("a CursorSource returns values, and takes no deserializer: use map after it")
         return Pickled(node.uid)
     if has_rows and own is None:
-        read_all = reader_of(node.row_type).read_all
+        read_all = reader_of(node.row_type, node.feeds_rows()).read_all
         if of_kafka and dead_letters:
             return Records(node.uid, lambda records: read_all(values_of(records)), has_rows=True)
         return Rows(node.uid, read_all)
     if (own is None or type(own) is SimpleStringSchema) and not (has_rows or dead_letters):
         return Texts(node.uid)
-    return Records(node.uid, batch_deserializer(own), has_rows, with_headers=of_kafka)
+    return Records(node.uid, batch_deserializer(own, node.feeds_rows()), has_rows, with_headers=of_kafka)
 
 
 def settle(nodes: Sequence[Node], dead_letters: bool) -> None:

@@ -28,10 +28,12 @@ def test_first_job(monkeypatch):
 
 
 @pytest.mark.parametrize("kind", [Golden, None])
-@pytest.mark.parametrize("between", [hf.Csv(COLUMNS), hf.Parquet(COLUMNS)], ids=["csv", "parquet"])
-def test_golden_rows_come_back(between, kind):
+@pytest.mark.parametrize("format_", [hf.Csv, hf.Parquet], ids=["csv", "parquet"])
+def test_golden_rows_come_back(format_, kind):
+    properties = {} if kind else {"text-as-bytes": "base64"}  # rows without a type hold their bytes as text
+    between = format_(COLUMNS, properties=properties)
     path = directory(golden="\n".join(map(json.dumps, GOLDEN["rows"])))
-    for read, write in (hf.Json(), between), (between, hf.Json(COLUMNS)):
+    for read, write in (hf.Json(), between), (format_(COLUMNS), hf.Json(COLUMNS, properties=properties)):
         env = environment()
         env.from_source(hf.FileSource(path, read), kind).sink_to(hf.FileSink(path := directory(), write))
         execute(env)

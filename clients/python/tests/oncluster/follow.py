@@ -19,7 +19,9 @@ if __name__ == "__main__":
     source = PostgresSource(url, "accounts", password=password)
     typed = env.from_source(source, Account, uid="typed")
     typed.sink_to(PostgresSink(url, "typed", key="id", password=password))
-    counts = typed.filter(lambda change: change.after and change.after.n > 0).map(lambda change: change.after.n)
-    counts.key_by(lambda n: n).sum(uid="total").print()  # for its warnings
-    env.from_source(source, uid="untyped").sink_to(PostgresSink(url, "untyped", key="id", password=password))
+    counts = typed.as_events().filter(lambda change: change.after and change.after.n > 0).map(lambda change: change.after.n)
+    counts.key_by(lambda n: n).sum(uid="total").print()
+    untyped = env.from_source(source, uid="untyped")
+    untyped.sink_to(PostgresSink(url, "untyped", key="id", password=password))
+    untyped.filter(lambda change: change.after["n"] == 0).sink_to(PostgresSink(url, "low", key="id", password=password))
     env.execute("follow")

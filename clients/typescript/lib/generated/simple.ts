@@ -13,6 +13,7 @@ export enum FunctionKind {
   MAP = 1,
   FILTER = 2,
   ROLLING_AGGREGATE = 3,
+  EVENTS = 4,
 }
 
 export enum Partitioning {
@@ -180,6 +181,7 @@ export interface Plan {
   withdrawals: boolean;
   holds: boolean;
   takesDefaults: boolean;
+  sortsKeys: boolean;
 }
 
 export interface Plan_SettingsEntry {
@@ -472,6 +474,7 @@ export interface Call {
   peeks: { [key: string]: number };
   mayPostpone: boolean;
   nextInstance: number;
+  undoneCalls: number;
 }
 
 export interface Call_PeeksEntry {
@@ -517,6 +520,7 @@ export interface Open {
   sourceValues: boolean;
   prefixes: boolean;
   defaults: string;
+  sortsKeys: boolean;
 }
 
 export interface Open_CustomParallelismEntry {
@@ -1738,6 +1742,7 @@ function createBasePlan(): Plan {
     withdrawals: false,
     holds: false,
     takesDefaults: false,
+    sortsKeys: false,
   };
 }
 
@@ -1799,6 +1804,9 @@ export const Plan: MessageFns<Plan> = {
     }
     if (message.takesDefaults !== false) {
       writer.uint32(176).bool(message.takesDefaults);
+    }
+    if (message.sortsKeys !== false) {
+      writer.uint32(184).bool(message.sortsKeys);
     }
     return writer;
   },
@@ -1974,6 +1982,14 @@ export const Plan: MessageFns<Plan> = {
             message.takesDefaults = reader.bool();
             continue;
           }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.sortsKeys = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2032,6 +2048,7 @@ export const Plan: MessageFns<Plan> = {
     message.withdrawals = object.withdrawals ?? false;
     message.holds = object.holds ?? false;
     message.takesDefaults = object.takesDefaults ?? false;
+    message.sortsKeys = object.sortsKeys ?? false;
     return message;
   },
 };
@@ -5966,6 +5983,7 @@ function createBaseCall(): Call {
     peeks: {},
     mayPostpone: false,
     nextInstance: 0,
+    undoneCalls: 0,
   };
 }
 
@@ -6053,6 +6071,9 @@ export const Call: MessageFns<Call> = {
     }
     if (message.nextInstance !== 0) {
       writer.uint32(160).uint32(message.nextInstance);
+    }
+    if (message.undoneCalls !== 0) {
+      writer.uint32(168).uint32(message.undoneCalls);
     }
     return writer;
   },
@@ -6253,6 +6274,14 @@ export const Call: MessageFns<Call> = {
             message.nextInstance = reader.uint32();
             continue;
           }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.undoneCalls = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6304,6 +6333,7 @@ export const Call: MessageFns<Call> = {
     );
     message.mayPostpone = object.mayPostpone ?? false;
     message.nextInstance = object.nextInstance ?? 0;
+    message.undoneCalls = object.undoneCalls ?? 0;
     return message;
   },
 };
@@ -6720,6 +6750,7 @@ function createBaseOpen(): Open {
     sourceValues: false,
     prefixes: false,
     defaults: "",
+    sortsKeys: false,
   };
 }
 
@@ -6770,6 +6801,9 @@ export const Open: MessageFns<Open> = {
     }
     if (message.defaults !== "") {
       writer.uint32(98).string(message.defaults);
+    }
+    if (message.sortsKeys !== false) {
+      writer.uint32(104).bool(message.sortsKeys);
     }
     return writer;
   },
@@ -6896,6 +6930,14 @@ export const Open: MessageFns<Open> = {
             message.defaults = reader.string();
             continue;
           }
+          case 13: {
+            if (tag !== 104) {
+              break;
+            }
+
+            message.sortsKeys = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6931,6 +6973,7 @@ export const Open: MessageFns<Open> = {
     message.sourceValues = object.sourceValues ?? false;
     message.prefixes = object.prefixes ?? false;
     message.defaults = object.defaults ?? "";
+    message.sortsKeys = object.sortsKeys ?? false;
     return message;
   },
 };

@@ -33,6 +33,9 @@ func (a *Commands) runLocal(ctx context.Context, f runFlags, name string, base s
 	var problem string
 	lost := a.WithPrivateNode(ctx, node, func(ctx context.Context, c *nodes.Cluster) error {
 		base.Env = localDefaults(c)
+		if node.Fresh && !f.release.keepOutput && os.Getenv("HOLDFAST_KEEP_OUTPUT") == "" {
+			base.Env = append(base.Env, "HOLDFAST_KEEP_OUTPUT=false")
+		}
 		err = a.supervise(ctx, f, name, base)
 		settled, problem = a.settled(ctx, err == nil)
 		interrupted = ctx.Err()

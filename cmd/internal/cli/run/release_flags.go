@@ -16,14 +16,15 @@ import (
 
 // releaseFlags say how a new version of a program takes over the program's job.
 type releaseFlags struct {
-	fresh    bool
-	replaces uint32
-	drop     []string
+	fresh, keepOutput bool
+	replaces          uint32
+	drop              []string
 }
 
 func (f *releaseFlags) register(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.BoolVar(&f.fresh, "fresh", false, "start without the job's stored state and positions")
+	flags.BoolVar(&f.keepOutput, "keep-output", false, "with --fresh: start even if a target has earlier output, and add to it")
 	flags.Uint32Var(&f.replaces, "replaces", 0, "`number` of the generation that this version replaces; refused if another generation runs the job")
 	flags.StringArrayVar(&f.drop, "allow-drop", nil, "`UID/STATE` that this version no longer has and may drop; UID/* for all of an operator; UID/STATE/FIELD for a field; may be repeated")
 	core.CompleteFlag(cmd, "allow-drop", core.FixedWords())
@@ -46,6 +47,9 @@ func (f *releaseFlags) environment() []string {
 	var env []string
 	if f.fresh {
 		env = append(env, "HOLDFAST_FRESH=true")
+	}
+	if f.keepOutput {
+		env = append(env, "HOLDFAST_KEEP_OUTPUT=true")
 	}
 	if f.replaces > 0 {
 		env = append(env, "HOLDFAST_REPLACES_GENERATION="+strconv.FormatUint(uint64(f.replaces), 10))

@@ -2,7 +2,6 @@ package run
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/holdfast-io/holdfast/cmd/internal/cli/view"
@@ -42,7 +41,7 @@ func summaryOf(job *holdfastv1.JobDescription) []string {
 		lines = append(lines, "records written since the job began: "+strings.Join(written, ", "))
 	}
 	if spec := job.GetSpec(); spec != nil {
-		warnings = slices.Concat(warnings, jobspec.ShiftedDays(spec), jobspec.ShiftedResults(spec))
+		warnings = append(warnings, jobspec.ShiftedResults(spec)...)
 	}
 	for _, w := range warnings {
 		lines = append(lines, "warning: "+w)

@@ -26,10 +26,10 @@ const maxScript = 2 << 20
 // command holds the flags of one invocation.
 type command struct {
 	*core.App
-	text, name, database, password, savepoint, metrics string
-	parallelism                                        int
-	local, rebuild, remove, acceptLoss, keepHistory    bool
-	settings, dataRoots                                []string
+	text, name, database, password, savepoint, metrics          string
+	parallelism                                                 int
+	local, rebuild, remove, acceptLoss, keepHistory, keepOutput bool
+	settings, dataRoots                                         []string
 
 	// `private` is the node of --local. leavesNothing is set while it has nothing to continue or to clean up.
 	private       *nodes.Cluster
@@ -71,6 +71,7 @@ may use the files below the current directory. The password comes from the URL, 
 	flags.StringVar(&c.database, "database", "", "`URL` of the PostgreSQL database in which names resolve")
 	flags.StringVar(&c.name, "name", "", "`name` of the job (default: its first view or target)")
 	flags.BoolVar(&c.acceptLoss, "accept-loss", false, "replace results even if their topics have lost older records")
+	flags.BoolVar(&c.keepOutput, "keep-output", false, "start without state even if the target of an INSERT has the job's earlier rows, and add to them")
 	flags.BoolVar(&c.keepHistory, "keep-history", false, "apply a changed query from the next record on, and keep the results so far")
 	flags.BoolVar(&c.remove, "remove", false, "end the job of --name, and drop its state and its replication slot, but not its results")
 	flags.StringVarP(&c.savepoint, "from-savepoint", "s", "", "`directory` of a savepoint of this script to start from")
@@ -113,6 +114,7 @@ func (c *command) request(args []string, stdin io.Reader) (_ *holdfastv1.SubmitS
 		return nil, exit.Errorf(exit.Usage, "--rebuild starts without state and --from-savepoint starts with state; use only one of them")
 	}
 	r := &holdfastv1.SubmitSqlRequest{Text: c.text, Name: c.name, Rebuild: c.rebuild, Remove: c.remove, AcceptLoss: c.acceptLoss, RequestId: jobs.RequestID()}
+	r.KeepOutput = c.keepOutput
 	if len(args) > 0 {
 		if r.Text, err = readScript(args[0], stdin); err != nil {
 			return nil, exit.Errorf(exit.Usage, "%w", err)

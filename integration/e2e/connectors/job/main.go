@@ -22,7 +22,7 @@ type row struct {
 	ID       int64       `json:"id"`
 	Customer int64       `json:"customer_id"`
 	Amount   json.Number `json:"amount"`
-	Number   int64       `json:"number"`
+	Number   int64       `json:"number,omitempty"`
 }
 
 func number(r row, count *int64, out holdfast.Collector[row]) error {

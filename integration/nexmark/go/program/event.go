@@ -10,9 +10,9 @@ const (
 // Event is a person, an auction or a bid.
 type Event struct {
 	Kind    int      `json:"kind"`
-	Auction int64    `json:"auction"`
+	Auction int64    `json:"auction,omitempty"`
 	Person  int64    `json:"person"`
-	Price   int64    `json:"price"`
+	Price   int64    `json:"price,omitempty"`
 	Time    int64    `json:"time"`
 	Channel string   `json:"channel"`
 	URL     string   `json:"url"`

@@ -78,6 +78,7 @@ func (o Options) Plan(p *planv1.Plan) *planv1.Plan {
 	if o.Bulk {
 		relational.AddBulkLayouts(p)
 		relational.AddSummaries(p)
+		relational.StoreMismatches(p)
 	}
 	return p
 }

@@ -1231,9 +1231,11 @@ type Operator struct {
 	// Set if the operator's state is in trees of pages, in place of all other layouts. Only a new operator can get them.
 	Paged bool `protobuf:"varint,160,opt,name=paged,proto3" json:"paged,omitempty"`
 	// Set if an aggregate, a top of one row or a join forgets its state as the clock advances. The operator must append.
-	TimeToLive    *TimeToLive `protobuf:"bytes,190,opt,name=time_to_live,json=timeToLive,proto3" json:"time_to_live,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	TimeToLive *TimeToLive `protobuf:"bytes,190,opt,name=time_to_live,json=timeToLive,proto3" json:"time_to_live,omitempty"`
+	// Set if a source stores that a record's key has differed from its primary key. From cluster version 15 on.
+	StoresMismatch bool `protobuf:"varint,191,opt,name=stores_mismatch,json=storesMismatch,proto3" json:"stores_mismatch,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Operator) Reset() {
@@ -1463,6 +1465,13 @@ func (x *Operator) GetTimeToLive() *TimeToLive {
 		return x.TimeToLive
 	}
 	return nil
+}
+
+func (x *Operator) GetStoresMismatch() bool {
+	if x != nil {
+		return x.StoresMismatch
+	}
+	return false
 }
 
 type isOperator_Kind interface {
@@ -4981,7 +4990,7 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\x06binary\x18\x84\x01 \x01(\bR\x06binary\x12\x1c\n" +
 	"\tas_number\x18\x85\x01 \x01(\bR\basNumber\x12\x1a\n" +
 	"\bwhy_text\x18\x86\x01 \x01(\tR\awhyText\x12\"\n" +
-	"\fmostly_typed\x18\x87\x01 \x01(\bR\vmostlyTyped\"\xbd\b\n" +
+	"\fmostly_typed\x18\x87\x01 \x01(\bR\vmostlyTyped\"\xe7\b\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12 \n" +
 	"\vdescription\x18\x02 \x01(\tR\vdescription\x12/\n" +
@@ -5008,7 +5017,8 @@ const file_holdfast_plan_v1_plan_proto_rawDesc = "" +
 	"\fbulk_layouts\x18\x96\x01 \x03(\x0e2\x1c.holdfast.plan.v1.BulkLayoutR\vbulkLayouts\x12\x15\n" +
 	"\x05paged\x18\xa0\x01 \x01(\bR\x05paged\x12?\n" +
 	"\ftime_to_live\x18\xbe\x01 \x01(\v2\x1c.holdfast.plan.v1.TimeToLiveR\n" +
-	"timeToLiveB\x06\n" +
+	"timeToLive\x12(\n" +
+	"\x0fstores_mismatch\x18\xbf\x01 \x01(\bR\x0estoresMismatchB\x06\n" +
 	"\x04kind\"?\n" +
 	"\n" +
 	"TimeToLive\x12\x1b\n" +

@@ -30,10 +30,13 @@ type FunctionKind int32
 const (
 	FunctionKind_FUNCTION_KIND_UNSPECIFIED FunctionKind = 0
 	// It turns each record into any number of others.
-	FunctionKind_FUNCTION_KIND_MAP    FunctionKind = 1
+	FunctionKind_FUNCTION_KIND_MAP FunctionKind = 1
+	// It turns a change whose row it rejects into a delete, and passes all deletes.
 	FunctionKind_FUNCTION_KIND_FILTER FunctionKind = 2
 	// It combines each record with the result so far, as `sum` and `reduce` do without a window.
 	FunctionKind_FUNCTION_KIND_ROLLING_AGGREGATE FunctionKind = 3
+	// It passes each record on. The program has declared that the records are events, and do not update or delete rows.
+	FunctionKind_FUNCTION_KIND_EVENTS FunctionKind = 4
 )
 
 // Enum value maps for FunctionKind.
@@ -43,12 +46,14 @@ var (
 		1: "FUNCTION_KIND_MAP",
 		2: "FUNCTION_KIND_FILTER",
 		3: "FUNCTION_KIND_ROLLING_AGGREGATE",
+		4: "FUNCTION_KIND_EVENTS",
 	}
 	FunctionKind_value = map[string]int32{
 		"FUNCTION_KIND_UNSPECIFIED":       0,
 		"FUNCTION_KIND_MAP":               1,
 		"FUNCTION_KIND_FILTER":            2,
 		"FUNCTION_KIND_ROLLING_AGGREGATE": 3,
+		"FUNCTION_KIND_EVENTS":            4,
 	}
 )
 
@@ -1532,6 +1537,8 @@ type Plan struct {
 	Holds       bool `protobuf:"varint,21,opt,name=holds,proto3" json:"holds,omitempty"`
 	// Only nodes of release 0.6.0 read this field. Leave it unset.
 	TakesDefaults bool `protobuf:"varint,22,opt,name=takes_defaults,json=takesDefaults,proto3" json:"takes_defaults,omitempty"`
+	// The program can sort the fields of its JSON keys, and does so if Open.sorts_keys is set (S35).
+	SortsKeys     bool `protobuf:"varint,23,opt,name=sorts_keys,json=sortsKeys,proto3" json:"sorts_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1695,6 +1702,13 @@ func (x *Plan) GetHolds() bool {
 func (x *Plan) GetTakesDefaults() bool {
 	if x != nil {
 		return x.TakesDefaults
+	}
+	return false
+}
+
+func (x *Plan) GetSortsKeys() bool {
+	if x != nil {
+		return x.SortsKeys
 	}
 	return false
 }
@@ -2338,7 +2352,7 @@ type Input struct {
 	KeyType string `protobuf:"bytes,4,opt,name=key_type,json=keyType,proto3" json:"key_type,omitempty"`
 	// 1 for the second stream of a function that connects two, and for the right side of a join.
 	Argument uint32 `protobuf:"varint,5,opt,name=argument,proto3" json:"argument,omitempty"`
-	// The kinds of the program's functions that the records have passed in that step. With them, the node warns of functions that
+	// The kinds of the program's functions that the records have passed in that step, in order. With them, the node refuses functions that
 	// do not follow the updates and deletes of a table.
 	Functions []FunctionKind `protobuf:"varint,6,rep,packed,name=functions,proto3,enum=holdfast.simple.v1.FunctionKind" json:"functions,omitempty"`
 	// The step wants each version of a provisional result at once, despite Plan.holds.
@@ -4074,7 +4088,9 @@ type Call struct {
 	// For keyed records: the program may postpone the records that come after a timer which it sets in this call (S11).
 	MayPostpone bool `protobuf:"varint,19,opt,name=may_postpone,json=mayPostpone,proto3" json:"may_postpone,omitempty"`
 	// If not 0, this instance gets all of the call's output in the next call, which the program may answer in advance (S33).
-	NextInstance  uint32 `protobuf:"varint,20,opt,name=next_instance,json=nextInstance,proto3" json:"next_instance,omitempty"`
+	NextInstance uint32 `protobuf:"varint,20,opt,name=next_instance,json=nextInstance,proto3" json:"next_instance,omitempty"`
+	// The number of this instance's latest calls of records and timers whose changes to operator state the program reverts first (S12).
+	UndoneCalls   uint32 `protobuf:"varint,21,opt,name=undone_calls,json=undoneCalls,proto3" json:"undone_calls,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4245,6 +4261,13 @@ func (x *Call) GetMayPostpone() bool {
 func (x *Call) GetNextInstance() uint32 {
 	if x != nil {
 		return x.NextInstance
+	}
+	return 0
+}
+
+func (x *Call) GetUndoneCalls() uint32 {
+	if x != nil {
+		return x.UndoneCalls
 	}
 	return 0
 }
@@ -4537,7 +4560,9 @@ type Open struct {
 	// The program may use Changes.prefix_lengths (S34).
 	Prefixes bool `protobuf:"varint,11,opt,name=prefixes,proto3" json:"prefixes,omitempty"`
 	// Only nodes of release 0.6.0 set this field. Ignore it.
-	Defaults      string `protobuf:"bytes,12,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	Defaults string `protobuf:"bytes,12,opt,name=defaults,proto3" json:"defaults,omitempty"`
+	// The job stores its JSON keys with sorted fields (S35).
+	SortsKeys     bool `protobuf:"varint,13,opt,name=sorts_keys,json=sortsKeys,proto3" json:"sorts_keys,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4654,6 +4679,13 @@ func (x *Open) GetDefaults() string {
 		return x.Defaults
 	}
 	return ""
+}
+
+func (x *Open) GetSortsKeys() bool {
+	if x != nil {
+		return x.SortsKeys
+	}
+	return false
 }
 
 // Answer is the result of a call. An answer with only its id is valid for every kind of call.
@@ -5633,7 +5665,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\amessage\x18\x02 \x01(\tR\amessage\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"job_status\x18\x04 \x01(\tR\tjobStatus\"\xf9\x06\n" +
+	"job_status\x18\x04 \x01(\tR\tjobStatus\"\x98\a\n" +
 	"\x04Plan\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12.\n" +
 	"\x05steps\x18\x02 \x03(\v2\x18.holdfast.simple.v1.StepR\x05steps\x12B\n" +
@@ -5655,7 +5687,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\areports\x18\x10 \x01(\bR\areports\x12 \n" +
 	"\vwithdrawals\x18\x14 \x01(\bR\vwithdrawals\x12\x14\n" +
 	"\x05holds\x18\x15 \x01(\bR\x05holds\x12%\n" +
-	"\x0etakes_defaults\x18\x16 \x01(\bR\rtakesDefaults\x1a;\n" +
+	"\x0etakes_defaults\x18\x16 \x01(\bR\rtakesDefaults\x12\x1d\n" +
+	"\n" +
+	"sorts_keys\x18\x17 \x01(\bR\tsortsKeys\x1a;\n" +
 	"\rSettingsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a>\n" +
@@ -5908,7 +5942,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	" \x03(\x03R\n" +
 	"windowEnds\x122\n" +
 	"\x06rights\x18\v \x01(\v2\x1a.holdfast.simple.v1.ColumnR\x06rights\x128\n" +
-	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xbd\x06\n" +
+	"\trevisions\x18\f \x01(\v2\x1a.holdfast.simple.v1.ColumnR\trevisions\"\xe0\x06\n" +
 	"\x04Call\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x120\n" +
 	"\x04kind\x18\x02 \x01(\x0e2\x1c.holdfast.simple.v1.CallKindR\x04kind\x12\x1a\n" +
@@ -5931,7 +5965,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x04poll\x18\x11 \x01(\v2\x18.holdfast.simple.v1.PollR\x04poll\x129\n" +
 	"\x05peeks\x18\x12 \x03(\v2#.holdfast.simple.v1.Call.PeeksEntryR\x05peeks\x12!\n" +
 	"\fmay_postpone\x18\x13 \x01(\bR\vmayPostpone\x12#\n" +
-	"\rnext_instance\x18\x14 \x01(\rR\fnextInstance\x1a8\n" +
+	"\rnext_instance\x18\x14 \x01(\rR\fnextInstance\x12!\n" +
+	"\fundone_calls\x18\x15 \x01(\rR\vundoneCalls\x1a8\n" +
 	"\n" +
 	"PeeksEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
@@ -5955,7 +5990,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01\x12\x14\n" +
 	"\x05whole\x18\x03 \x01(\bR\x05whole\x12\x14\n" +
 	"\x05error\x18\x04 \x01(\tR\x05errorB\b\n" +
-	"\x06_value\"\x85\x04\n" +
+	"\x06_value\"\xa4\x04\n" +
 	"\x04Open\x12\x19\n" +
 	"\bjob_name\x18\x01 \x01(\tR\ajobName\x12#\n" +
 	"\rsubtask_index\x18\x02 \x01(\rR\fsubtaskIndex\x12 \n" +
@@ -5969,7 +6004,9 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\rsource_values\x18\n" +
 	" \x01(\bR\fsourceValues\x12\x1a\n" +
 	"\bprefixes\x18\v \x01(\bR\bprefixes\x12\x1a\n" +
-	"\bdefaults\x18\f \x01(\tR\bdefaults\x1aD\n" +
+	"\bdefaults\x18\f \x01(\tR\bdefaults\x12\x1d\n" +
+	"\n" +
+	"sorts_keys\x18\r \x01(\bR\tsortsKeys\x1aD\n" +
 	"\x16CustomParallelismEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\rR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\rR\x05value:\x028\x01\"\xab\x04\n" +
@@ -6056,12 +6093,13 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"QueryEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x19\n" +
 	"\x05value\x18\x02 \x01(\fH\x00R\x05value\x88\x01\x01B\b\n" +
-	"\x06_value*\x83\x01\n" +
+	"\x06_value*\x9d\x01\n" +
 	"\fFunctionKind\x12\x1d\n" +
 	"\x19FUNCTION_KIND_UNSPECIFIED\x10\x00\x12\x15\n" +
 	"\x11FUNCTION_KIND_MAP\x10\x01\x12\x18\n" +
 	"\x14FUNCTION_KIND_FILTER\x10\x02\x12#\n" +
-	"\x1fFUNCTION_KIND_ROLLING_AGGREGATE\x10\x03*\xb7\x01\n" +
+	"\x1fFUNCTION_KIND_ROLLING_AGGREGATE\x10\x03\x12\x18\n" +
+	"\x14FUNCTION_KIND_EVENTS\x10\x04*\xb7\x01\n" +
 	"\fPartitioning\x12\x1c\n" +
 	"\x18PARTITIONING_UNSPECIFIED\x10\x00\x12\x17\n" +
 	"\x13PARTITIONING_BY_KEY\x10\x01\x12\x1f\n" +

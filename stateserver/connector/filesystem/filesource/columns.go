@@ -226,7 +226,14 @@ func (g *guesses) try(ctx context.Context, spec connector.Spec, env *connector.E
 		}
 		return nil
 	}
-	err = s.eachFile(ctx, sample, func(in rows.File) error { return s.eachRow(in, sampleBytes/len(sample), g, demote) })
+	shown, err := s.conventionsOf(ctx, sample)
+	if err != nil {
+		return false, err
+	}
+	err = s.eachFile(ctx, sample, func(in rows.File) error {
+		in.Conventions = shown
+		return s.eachRow(in, sampleBytes/len(sample), g, demote)
+	})
 	if errors.As(err, new(*rows.Mismatch)) { // it may concern a column that the query does not use
 		err = nil
 	}

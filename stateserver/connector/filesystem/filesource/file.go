@@ -26,8 +26,12 @@ type file struct {
 	// `dir` is the directory that Name is relative to. `url` is used in messages.
 	dir, url string
 	id       fileID
-	// `settled` is the time at which the file may be read, if the file has not changed by then.
-	settled time.Time
+	// `settled` is the time at which the file may be read, if the file has not changed by then. A watched file that is found to lack its
+	// last line end gets hasOpenLine, and waits until `abandoned`.
+	settled, abandoned time.Time
+	hasOpenLine        bool
+	// losesDigest is set if the state has no room for the file's digest.
+	losesDigest bool
 }
 
 // `partition` returns the column values that are encoded in the file's directory names.

@@ -17,6 +17,12 @@ import (
 
 // readAll returns the rows of a bounded source, and the error that ends it early.
 func (r *rig) readAll(s *fileSource) (string, error) {
+	once := *r
+	return once.run(s)
+}
+
+// `run` is like readAll, but keeps the state of a source that has ended.
+func (r *rig) run(s *fileSource) (string, error) {
 	opened, err := s.Open(r.t.Context(), r.options)
 	require.NoError(r.t, err)
 	defer opened.Close()
@@ -33,7 +39,7 @@ func (r *rig) readAll(s *fileSource) (string, error) {
 		}
 	}
 	if errors.Is(err, io.EOF) {
-		err = nil
+		r.options.State, err = opened.(*reader).State(), nil
 	}
 	return strings.Join(all, " "), err
 }

@@ -22,6 +22,7 @@ const (
 func (r *reader) list(ctx context.Context) error {
 	found, most := map[fileID]*file{}, (r.options.StateBytes-cursorRoom)/entryBytes
 	began := r.now()
+	var ofAllReaders []*file
 	for _, p := range r.paths {
 		empty, err := p.list(ctx, func(f *file) error {
 			switch {
@@ -30,6 +31,9 @@ func (r *reader) list(ctx context.Context) error {
 				found[f.id] = f
 			default:
 				r.othersHaveFiles = true
+			}
+			if f.Size > 0 && len(ofAllReaders) < listedFiles {
+				ofAllReaders = append(ofAllReaders, f)
 			}
 			if len(found) > most {
 				return fmt.Errorf("%w: a subtask can remember %d files, but this subtask has more; move finished files away, raise "+
@@ -49,12 +53,14 @@ func (r *reader) list(ctx context.Context) error {
 	if err := r.checkCursors(found); err != nil {
 		return err
 	}
-	r.forgetMissing(found, most-len(found))
+	remembered := r.forgetMissing(found, most-len(found))
 	r.enqueue(found)
+	r.limitDigests(found, (most-remembered)/2) // the other half of the spare room is left for cursors, and the state of other operators
 	if r.listings == 1 && r.bounded() && len(found) > len(r.queue) {
 		r.options.Logger.Info("files that the job has already read are not read again; `holdfast run --fresh` starts from scratch", "files", len(found)-len(r.queue))
 	}
 	r.updateEnds(began)
+	r.survey.listed(ofAllReaders)
 	return nil
 }
 
@@ -74,8 +80,8 @@ func (r *reader) checkCursors(found map[fileID]*file) error {
 }
 
 // forgetMissing drops the records of finished files a week after the files have vanished. If the records exceed `room`, the oldest
-// are dropped sooner.
-func (r *reader) forgetMissing(found map[fileID]*file, room int) {
+// are dropped sooner. It returns the number of files that are found or remembered.
+func (r *reader) forgetMissing(found map[fileID]*file, room int) int {
 	today, byID := uint16(r.now().Unix()/(24*3600)), r.finished.byID
 	var missing []fileID
 	for id, f := range byID {
@@ -84,7 +90,7 @@ func (r *reader) forgetMissing(found map[fileID]*file, room int) {
 		}
 		missing = append(missing, id)
 		if f.missingSince == 0 {
-			r.finished.set(id, finished{f.version, today})
+			r.finished.set(id, finished{f.version, today, f.read})
 		}
 	}
 	slices.SortFunc(missing, func(a, b fileID) int { return int(byID[b].missingSince) - int(byID[a].missingSince) })
@@ -93,30 +99,24 @@ func (r *reader) forgetMissing(found map[fileID]*file, room int) {
 			r.finished.forget(id)
 		}
 	}
+	return len(found) + min(len(missing), room)
 }
 
-// enqueue puts the new files into the queue, sorted by name, and reports finished files that have changed.
+// enqueue puts the new and the changed files into the queue, sorted by name.
 func (r *reader) enqueue(found map[fileID]*file) {
-	var changed []string
 	for id, f := range found {
 		was, done := r.finished.byID[id]
-		if !done {
-			// The store's clock may be ahead, so the wait never exceeds the settle time from now.
-			f.settled = r.now().Add(r.Settle - max(r.now().Sub(f.Modified), 0))
-			r.queue = append(r.queue, f)
-			continue
+		if done {
+			was.missingSince = 0
+			r.finished.set(id, was)
 		}
-		version := uint16(hash(f.Version))
-		r.finished.set(id, finished{version: version})
-		if version != was.version {
-			changed = append(changed, f.url)
+		if !done || was.version != uint16(hash(f.Version)) {
+			changed := r.now().Add(-max(r.now().Sub(f.Modified), 0)) // the store's clock may be ahead
+			f.settled, f.abandoned = changed.Add(r.Settle), changed.Add(openLineFactor*r.Settle)
+			r.queue = append(r.queue, f)
 		}
 	}
 	slices.SortFunc(r.queue, func(a, b *file) int { return strings.Compare(a.url, b.url) })
-	if len(changed) > 0 {
-		r.options.Notice("file-changed", fmt.Sprintf("%s has changed after it was read, and is not read again (changed files: %d). "+
-			"Put new rows into a new file, and give that its name only when it is complete", slices.Min(changed), len(changed)))
-	}
 }
 
 // updateEnds sets the end of each split to the split's offset plus the number of unread bytes in the split's files. The parameter

@@ -51,7 +51,8 @@ type reader struct {
 
 	finished finishedFiles
 	cursors  map[fileID]*cursor
-	// `changes` counts how many times each unread file has changed between being listed and being opened.
+	survey   survey
+	// `changes` counts how many times each unfinished file has changed between being listed and being read to its end.
 	changes map[fileID]int
 	// `inferred` lists the layouts that have been logged.
 	inferred []string
@@ -105,8 +106,24 @@ func (r *reader) Poll(ctx context.Context, b *source.Batch, limit int) error {
 	if r.rows == nil {
 		err = r.open(ctx, f)
 	}
+	if errors.Is(err, errOpenLine) {
+		r.waitsUntil(ctx, f.abandoned)
+		return r.Close()
+	}
 	if err == nil {
+		before := r.cursorOf(f)
+		before.Position = slices.Clone(before.Position)
 		err = r.read(f, b, limit)
+		if !r.survey.active && r.survey.conventions.InDoubt() {
+			if err := r.startSurvey(ctx, b, before); err != nil {
+				return err
+			}
+			return r.Poll(ctx, b, limit)
+		}
+	}
+	if conflict := r.conflict(); conflict != nil {
+		b.Reset()
+		return conflict
 	}
 	if err == nil {
 		c := r.cursors[f.id]
@@ -146,6 +163,9 @@ func (r *reader) findFiles(ctx context.Context) error {
 	if err := r.list(ctx); err != nil {
 		return storeFailure(err)
 	}
+	if err := r.lookAround(ctx); err != nil {
+		return err
+	}
 	if r.bounded() && len(r.queue) == 0 {
 		return io.EOF
 	}
@@ -158,31 +178,59 @@ func (r *reader) findFiles(ctx context.Context) error {
 // Listing implements source.Lister. A bounded source never reports its listing as read, because it keeps listing until it finds no
 // new files, and then ends.
 func (r *reader) Listing() source.Listing {
-	read := !r.bounded() && r.listings > 0 && len(r.queue) == 0
+	read := !r.bounded() && r.listings > 0 && len(r.queue) == 0 && len(r.cursors) == 0
 	return source.Listing{Read: read, Vacant: read && r.othersHaveFiles && len(r.finished.byID) == 0}
 }
 
-// open starts to read a file. If the file has a cursor, reading resumes there.
+// open starts to read a file, after the records that have been read from it.
 func (r *reader) open(ctx context.Context, f *file) (err error) {
 	if r.content, err = openContent(ctx, f); err != nil {
 		return err
 	}
-	c := cmp.Or(r.cursors[f.id], &cursor{ID: f.id, URL: f.url, Version: f.Version})
-	r.cursors[f.id] = c
-	if c.Version != f.Version {
-		return storage.ErrChanged
+	if f.hasOpenLine && r.now().Before(f.abandoned) {
+		_, err = r.content.ReadAt(make([]byte, 1), 0) // it fails once the file has changed
+		return cmp.Or(err, errOpenLine)
+	}
+	c := r.cursorOf(f)
+	changed := c.Version != f.Version
+	if changed {
+		c.Version, c.Position = f.Version, nil
 	}
 	in := rows.File{ReaderAt: r.content, Name: f.url, Size: f.Size, EventTime: r.EventTime, Memory: r.decoding, TempDir: f.env.TempDir}
+	in.Conventions = r.survey.conventions
 	if r.Partition {
 		in.Partition = f.partition()
 	}
 	opened, err := r.format.NewReader(in, c.Position)
-	if err == nil {
-		r.rows = opened
-		r.logInferred(f)
-		r.warnOnce(f)
+	if err != nil {
+		return err
 	}
-	return err
+	r.rows = opened
+	if err := r.checkLastLine(f); err != nil {
+		return err
+	}
+	if changed {
+		if err := skipRead(opened, f.id, c.Read); err != nil {
+			return err
+		}
+		c.Position = opened.AppendPosition(nil)
+		r.finished.forget(f.id)
+	}
+	r.cursors[f.id] = &c
+	r.logInferred(f)
+	r.warnOnce(f)
+	return nil
+}
+
+// cursorOf returns a copy of a file's cursor. For a finished file that has changed, the cursor has no version.
+func (r *reader) cursorOf(f *file) cursor {
+	if c := r.cursors[f.id]; c != nil {
+		return *c
+	}
+	if was, done := r.finished.byID[f.id]; done {
+		return cursor{ID: f.id, URL: f.url, Read: was.read}
+	}
+	return cursor{ID: f.id, URL: f.url, Version: f.Version, Read: newDigest(f.id)}
 }
 
 // logInferred logs the layout that the format has inferred for the open file, unless an earlier file had the same layout.
@@ -209,7 +257,7 @@ func (r *reader) warnOnce(f *file) {
 	}
 }
 
-// `postpone` records that a file has changed before any of it was read, and reports a file that keeps changing.
+// `postpone` records that a file has changed before all of it was read, and reports a file that keeps changing.
 func (r *reader) postpone(f *file) {
 	r.changes[f.id]++
 	if r.changes[f.id] == patientChanges {
@@ -232,11 +280,12 @@ func (r *reader) read(f *file, b *source.Batch, limit int) error {
 		} else if r.EventTime != "" {
 			e.TimestampMillis, err = r.converter.EventTime(e.Value, r.EventTime)
 		}
+		c.Read.add(e.Value)
 		at := r.rows.Place()
 		e.Offset = at.Number
 		if b.Len() == 0 {
 			b.SetFile(source.File{URL: f.url, Rows: at.Unit == "row"})
-			c.Position = r.rows.AppendPosition(c.Position[:0]) // from now on, a change of the file is a gap
+			c.Position = r.rows.AppendPosition(c.Position[:0]) // from now on, the loss of the file is a gap
 		}
 		if err != nil {
 			b.AppendUnreadable(e, err)
@@ -261,19 +310,27 @@ func (r *reader) leave(f *file, cause error) (err error) {
 	if r.content == nil {
 		return storeFailure(cause)
 	}
-	ofStore, done := r.content.storeError(), true
+	ofStore, c := r.content.storeError(), r.cursorOf(f)
 	switch cause = cmp.Or(ofStore, cause); {
 	case errors.Is(cause, storage.ErrChanged) || errors.Is(cause, storage.ErrNotFound):
-		if done = r.cursors[f.id].Position != nil; done { // otherwise the next listing finds the new version
-			err = r.gap(f.id, gapChanged, f.url+" has changed or vanished before all of it was read")
-		} else if errors.Is(cause, storage.ErrChanged) {
+		if errors.Is(cause, storage.ErrChanged) {
 			r.postpone(f)
 		}
+		if c.Position == nil {
+			r.offsets[r.splitOf(f.id)] += f.Size
+			delete(r.cursors, f.id)
+		} else {
+			r.cursors[f.id].Version = "" // the position may lie before the last records
+		}
+		return r.dequeue() // the next listing finds the new version, or the gap
+	case errors.Is(cause, errRewritten):
+		err = r.gap(f.id, gapChanged, f.url+" has changed after rows of it were read, and is not known to have only grown. "+
+			"Restore the file and run `holdfast resume`, or put its new rows into a new file")
 	case ofStore != nil:
 		err = storeFailure(fmt.Errorf("read %s: %w", f.url, cause))
 	case errors.As(cause, new(*rows.DamagedFile)):
 		what := cause.Error()
-		if r.cursors[f.id].Position == nil && !f.Modified.IsZero() {
+		if c.Position == nil && !f.Modified.IsZero() {
 			what += ". If it is still being copied, run `holdfast resume` when it is complete"
 		}
 		err = r.gap(f.id, gapDamaged, what)
@@ -286,12 +343,18 @@ func (r *reader) leave(f *file, cause error) (err error) {
 		return err
 	}
 	r.logInferred(f)
-	r.advance(f, f.Size)
-	if done {
-		r.finished.set(f.id, finished{version: uint16(hash(f.Version))})
-		delete(r.changes, f.id)
+	if f.losesDigest || !errors.Is(cause, io.EOF) { // after a gap, a later version cannot be continued
+		c.Read = digest{}
 	}
+	r.offsets[r.splitOf(f.id)] += max(f.Size-c.Bytes, 0)
+	r.finished.set(f.id, finished{version: uint16(hash(f.Version)), read: c.Read})
+	delete(r.changes, f.id)
 	delete(r.cursors, f.id)
+	return r.dequeue()
+}
+
+// `dequeue` closes the current file, and removes it from the queue.
+func (r *reader) dequeue() error {
 	r.queue[0], r.queue = nil, r.queue[1:]
 	return r.Close()
 }

@@ -1,4 +1,4 @@
-// Package filesource reads the rows of files on the nodes' disks or in S3, each file once (rule K15). DESIGN.md has the reasons.
+// Package filesource reads the rows of files on the nodes' disks or in S3, each row once (rule K15). DESIGN.md has the reasons.
 package filesource
 
 import (
@@ -20,7 +20,7 @@ import (
 type Settings struct {
 	Watch      time.Duration `key:"source.monitor-interval" min:"10 ms" doc:"How often to look for new files. Without it, the source ends when it has read all files."`
 	Splits     int           `key:"source.splits" default:"16" min:"1" max:"1024" doc:"The number of groups into which files are divided, and so the highest useful parallelism."`
-	Settle     time.Duration `key:"source.settle-time" default:"1 s" doc:"How long a file in a directory must have been unchanged before it is read. Objects in S3 do not wait."`
+	Settle     time.Duration `key:"source.settle-time" default:"1 s" doc:"How long a file in a directory must have been unchanged before it is read; 15 times as long if the source watches and the file lacks its last line end. Objects in S3 do not wait."`
 	Partition  bool          `key:"source.partition-columns" default:"true" doc:"Whether directories named COLUMN=VALUE give columns to the rows of their files."`
 	Underscore bool          `key:"source.underscore-partitions" default:"true" doc:"Whether directories such as _id=1 are read. Other names that begin with an underscore never are."`
 	EventTime  string        `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`

@@ -177,11 +177,8 @@ func TestK15_FilesAreRememberedByName(t *testing.T) {
 	require.NoError(t, os.Chtimes(filepath.Join(r.dir, "a"), time.Time{}, r.now.Add(-time.Hour)))
 	r.write("m", "first\nappended")
 	r.write("z", "filled")
-	r.expect("", "slow-upload filled")
+	r.expect("", "slow-upload appended filled")
 	r.expect("/*", "")
-	if got := fmt.Sprint(r.notices); got != "[file-changed]" {
-		t.Errorf("the notices are %s, want one of the changed file", got)
-	}
 }
 
 func TestK15_AFileIsForgottenAWeekAfterItVanished(t *testing.T) {

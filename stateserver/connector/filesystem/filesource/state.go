@@ -6,6 +6,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+
+	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
 // The first byte of a state element says what follows: entries for finished files, or a cursor as JSON.
@@ -20,18 +22,25 @@ type cursor struct {
 	// of the file's split.
 	Position []byte `json:"position"`
 	Bytes    int64  `json:"bytes"`
+	// Read covers the records before the position.
+	Read digest `json:"read"`
 }
 
 // The type `finished` records a file that has been read completely.
 type finished struct {
-	// `version` is a hash of the file's version. It is used only to detect and report that a finished file has changed.
+	// `version` is a hash of the file's version. It shows whether the file has changed.
 	version uint16
 	// missingSince is the day on which the file disappeared from listings, in days since 1970, or 0.
 	missingSince uint16
+	read         digest
 }
 
 // entryBytes is the stored size of the entry for a finished file, including the file's id.
 const entryBytes = 12
+
+// These marks take the place of missingSince in an entry that has the digest of the file before it, or a convention. Nodes of release
+// 0.6.0 take such an entry for a file that vanished long ago, and drop it.
+const digestMark, conventionMark = 0xffff, 0xfffe
 
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
@@ -68,12 +77,37 @@ func (s *finishedFiles) encode() []byte {
 
 func appendEntry(dst []byte, id fileID, f finished) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(id))
-	return binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, f.version), f.missingSince)
+	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, f.version), f.missingSince)
+	if !f.read.isKnown() {
+		return dst
+	}
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint32(dst, f.read.Sum), uint64(f.read.Records)<<16|digestMark)
+}
+
+// restoreEntries keeps the entries of this reader's files, and the conventions of all readers.
+func (r *reader) restoreEntries(entries []byte) {
+	var id fileID
+	for entry := range slices.Chunk(entries, entryBytes) {
+		key, short := binary.BigEndian.Uint64(entry), binary.BigEndian.Uint16(entry[8:])
+		switch day := binary.BigEndian.Uint16(entry[10:]); day {
+		case conventionMark:
+			r.survey.conventions.Restore(key, rows.Facts(short))
+		case digestMark:
+			if f, own := r.finished.byID[id]; own {
+				f.read = digest{Records: int64(binary.BigEndian.Uint64(entry[4:]) >> 16), Sum: binary.BigEndian.Uint32(entry)}
+				r.finished.set(id, f)
+			}
+		default:
+			if id = fileID(key); r.splitOf(id) >= 0 {
+				r.finished.set(id, finished{version: short, missingSince: day})
+			}
+		}
+	}
 }
 
 // State implements source.StatefulReader.
 func (r *reader) State() [][]byte {
-	elements := [][]byte{r.finished.encode()}
+	elements := [][]byte{r.finished.encode(), r.survey.encode()}
 	for _, c := range r.cursors {
 		text, _ := json.Marshal(c) // all its fields have JSON
 		elements = append(elements, append([]byte{tagCursor}, text...))
@@ -84,20 +118,18 @@ func (r *reader) State() [][]byte {
 // `restore` picks the files of this reader's splits out of the state of all readers.
 func (r *reader) restore(elements [][]byte) error {
 	r.finished.byID, r.cursors = map[fileID]finished{}, map[fileID]*cursor{}
+	r.survey.conventions = new(rows.Conventions)
 	for _, e := range elements {
 		var c cursor
 		switch {
 		case len(e)%entryBytes == 1 && e[0] == tagFinished:
-			for entry := range slices.Chunk(e[1:], entryBytes) {
-				if id := fileID(binary.BigEndian.Uint64(entry)); r.splitOf(id) >= 0 {
-					r.finished.set(id, finished{binary.BigEndian.Uint16(entry[8:]), binary.BigEndian.Uint16(entry[10:])})
-				}
-			}
+			r.restoreEntries(e[1:])
 		case len(e) == 0 || e[0] != tagCursor || json.Unmarshal(e[1:], &c) != nil:
 			return errors.New("the state belongs to another kind of source; give this source a new uid")
 		case r.splitOf(c.ID) >= 0:
 			r.cursors[c.ID] = &c
 		}
 	}
+	r.survey.active = r.survey.conventions.InDoubt()
 	return nil
 }

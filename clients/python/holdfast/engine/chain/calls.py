@@ -9,6 +9,7 @@ from itertools import chain, compress, repeat
 from typing import Any
 
 from holdfast.asynccalls import AsyncMap
+from holdfast.changes import Change, filtered
 from holdfast.engine.statecodec.codec import same
 from holdfast.engine.statecodec.copies import UNCHANGING, copied, copied_each, listed
 from holdfast.errors import USER_CODE, blame
@@ -65,7 +66,11 @@ def each(
 
     def filter_(value: Any) -> None:
         try:
-            if call(value):
+            if type(value) is Change and operator.filters_rows:
+                kept = value = filtered(call, value)
+            else:
+                kept = call(value)
+            if kept:
                 counts[emitted] += 1
                 out(value)
         except USER_CODE as error:
@@ -170,8 +175,16 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
         results, _, records = call(values, records)
         out(results, records)
 
+    def matches() -> Any:
+        test = method(kind, function)
+        return task.waiting(test, single=True) if is_async(test) else test
+
     def filter_(values: list[Any], records: Sequence[int]) -> None:
-        wanted, values, records = call(values, records)
+        if values and type(values[0]) is Change and operator.filters_rows:
+            values, _, records = task.for_each(partial(filtered, matches()), values, records, operator.uid)
+            wanted = [value is not None for value in values]
+        else:
+            wanted, values, records = call(values, records)
         kept = list(compress(values, wanted))
         out(kept, records[: len(kept)] if len(kept) in (0, len(values)) else list(compress(records, wanted)))
 

@@ -98,7 +98,7 @@ class Node:
     serves: Node | None = None  # the sink that this operator serves, and whose settings it shares
     stored_type: Any = None  # of the values that a built-in operator stores, if it is known
     holds_for_operator: bool = False  # it is the implicit hold of its only consumer, which is not a sink
-    functions: tuple[job.FunctionKind, ...] = ()  # the kind of the program's function, for warnings about changes
+    functions: tuple[job.FunctionKind, ...] = ()  # the kind of the program's function, for the checks of changes
     flow: Flow = dataclasses.field(default_factory=Flow)
 
     def read(self, inputs: Iterable[Input]) -> None:
@@ -115,6 +115,27 @@ class Node:
     def declares_sql(self) -> bool:
         """Reports whether the operator stands for a query or one of its inputs, which the nodes plan and run."""
         return self.elsewhere is not None and self.elsewhere.HasField("built_in")
+
+    def is_events(self) -> bool:
+        """Reports whether the operator declares that its values do not update or delete rows."""
+        return job.FUNCTION_KIND_EVENTS in self.functions
+
+    def takes_events(self) -> bool:
+        """Reports whether all values that reach the operator have passed `as_events`. The table of a join causes no values."""
+        declared = (given.table or given.node.is_events() or given.node.takes_events() for given in self.inputs)
+        return bool(self.inputs) and not self.declares_sql() and all(declared)
+
+    def feeds_rows(self) -> bool:
+        """Reports whether the values become rows that are kept by key: in the table of a join, in a sink with a key, or in a
+        keyed input of a query. Only functions without keys may be in between."""
+        return any(given.table or node._keeps_rows() for node, given in self.consumers)
+
+    def _keeps_rows(self) -> bool:
+        if self.sink is not None:
+            return self.flow.takes_withdrawals
+        if self.elsewhere is not None and self.declares_sql():
+            return bool(self.elsewhere.built_in.properties.get("key"))
+        return not self.keyed() and not self.is_events() and self.feeds_rows()
 
     def keyed(self) -> bool:
         return any(given.partitioning in KEYED for given in self.inputs)

@@ -53,6 +53,7 @@ class Operator:
         self.keys.adapt_to(self.flow.definition)
         self.key: Any = None  # the key of the current record, in the working copy's form
         self.keyless = False  # the current value has no key, although another input is keyed
+        self.filters_rows = False  # it is a filter that turns the updates of rejected rows into deletes
         self.tables: list[Table] = []
         self.kept: dict[str, Any] = {}  # the keyed states, by their names
         self.time: OperatorTime = OperatorTime(self, task) if task else cast(OperatorTime, NoTime())

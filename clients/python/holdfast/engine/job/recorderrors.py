@@ -24,6 +24,8 @@ CONNECTION = (
     "broker.",
 )
 """The prefixes of the properties that a dead-letter producer inherits from the Kafka source."""
+LETTER_BYTES = "10000000"
+"""The size limit of the nodes' producer. A dead letter is larger than its record, and only the topic's own limit should apply."""
 
 
 class Policies:
@@ -40,15 +42,15 @@ class Policies:
     def sends_letters(self) -> bool:
         return any(errors.action == "dead-letter" for errors in (self._errors, *self._own.values()))
 
-    def plan_sinks(self, parallelism: int, checkpoints: bool) -> list[Node]:
-        """Returns the operators that write dead letters."""
+    def plan_sinks(self, parallelism: int, guarantee: DeliveryGuarantee) -> list[Node]:
+        """Returns the operators that write dead letters. `guarantee` is the job's."""
         first = heads(self._nodes, parallelism)
         if self._errors.action == "dead-letter":
-            sinks = {node.uid: sink_of(self._errors, node.source, checkpoints) for node in self._nodes if node.source}
+            sinks = {node.uid: sink_of(self._errors, node.source, guarantee) for node in self._nodes if node.source}
             self._of_chains = {node.uid: _of_chain(node, sinks) for node in first if node.sink is None and _runs_here(node)}
         for node in self._nodes:
             if node.errors is not None and node.errors.action == "dead-letter" and _runs_here(node):
-                self._of_operators[node.uid] = _of_operator(node, node in first, checkpoints)
+                self._of_operators[node.uid] = _of_operator(node, node in first, guarantee)
         of_chains = chain.from_iterable(of.values() for of in self._of_chains.values())
         return list(dict.fromkeys(chain(of_chains, *self._of_operators.values())))
 
@@ -107,13 +109,13 @@ def _of_chain(head: Node, sinks: dict[str, KafkaSink]) -> dict[str, Node]:
     return found
 
 
-def _of_operator(node: Node, begins_chain: bool, checkpoints: bool) -> list[Node]:
+def _of_operator(node: Node, begins_chain: bool, guarantee: DeliveryGuarantee) -> list[Node]:
     """Returns the sinks for an operator's own dead letters: one in the operator's chain, and one wherever the operator's key
     function runs.
     """
     if not source_nodes(node):
         raise JobProgramError(f"{node.uid!r} has no source but a query, so it cannot have dead letters: use skip() or retry()")
-    sink, *_ = [sink_of(node.errors, source.source, checkpoints) for source in source_nodes(node)]  # type: ignore[arg-type]
+    sink, *_ = [sink_of(node.errors, source.source, guarantee) for source in source_nodes(node)]  # type: ignore[arg-type]
     if node.sink is not None and begins_chain:
         raise JobProgramError(
             f"the sink {node.uid!r} gets its records from other subtasks, so it cannot have dead letters: use skip() or "
@@ -124,7 +126,28 @@ def _of_operator(node: Node, begins_chain: bool, checkpoints: bool) -> list[Node
     return found + [_sink_node(f"{node.uid}-{sender.uid}-own-dead-letters", sender, sink) for sender in senders]
 
 
-def sink_of(errors: RecordErrors, source: Any, checkpoints: bool) -> KafkaSink:
+def _topic_beside(source: KafkaSource, topic: str, guarantee: DeliveryGuarantee) -> KafkaSink:
+    """Returns the sink for a topic on the cluster of a source."""
+    if source.has_secrets:
+        if guarantee is DeliveryGuarantee.NONE:
+            raise JobProgramError("the source runs on the nodes and uses their secret, so its dead letters need checkpoints")
+        guarantee = DeliveryGuarantee.EXACTLY_ONCE  # only the nodes can log in
+    properties = {name: value for name, value in source.properties.items() if name.startswith(CONNECTION)}
+    if guarantee is not DeliveryGuarantee.EXACTLY_ONCE:
+        return KafkaSink(topic, properties, guarantee)
+    properties.pop("client.rack", None)  # only consumers have it
+    sink = KafkaSink(topic, properties | {"message.max.bytes": LETTER_BYTES}, guarantee)
+    try:
+        sink.spec()
+    except JobProgramError as error:
+        raise JobProgramError(
+            f"dead letters are written exactly once, like the job's output, with the source's properties: {error}. "
+            "Or give dead_letter a KafkaSink, whose guarantee may be AT_LEAST_ONCE"
+        ) from None
+    return sink
+
+
+def sink_of(errors: RecordErrors, source: Any, guarantee: DeliveryGuarantee) -> KafkaSink:
     """Returns the sink for the dead letters of a source."""
     sink = errors.sink
     if not sink:
@@ -135,12 +158,7 @@ def sink_of(errors: RecordErrors, source: Any, checkpoints: bool) -> KafkaSink:
     if isinstance(sink, str) and not isinstance(source, KafkaSource):
         raise JobProgramError("the source is not Kafka: give dead_letter a FileSink or a KafkaSink")
     if isinstance(sink, str):
-        guarantee = DeliveryGuarantee.AT_LEAST_ONCE if checkpoints else DeliveryGuarantee.NONE
-        if source.has_secrets:
-            guarantee = DeliveryGuarantee.EXACTLY_ONCE  # only the nodes can log in
-            if not checkpoints:
-                raise JobProgramError("the source runs on the nodes and uses their secret, so its dead letters need checkpoints")
-        sink = KafkaSink(sink, {k: v for k, v in source.properties.items() if k.startswith(CONNECTION)}, guarantee)
+        sink = _topic_beside(source, sink, guarantee)
     if getattr(sink, "has_format", False):
         raise JobProgramError("dead letters are written as they were read, so their Kafka sink cannot have a format")
     spec = sink.spec()

@@ -23,16 +23,21 @@ DIGITS = 12  # how many hash digits name a release
 def complete(request: job.SubmitRequest) -> None:
     """Fills in a submission from environment variables, except for its id."""
     request.release = release()
-    fresh = os.environ.get("HOLDFAST_FRESH") or "false"
-    if fresh.lower() not in ("true", "false", "1", "0"):
-        raise JobProgramError(f"HOLDFAST_FRESH must be true or false, but is {fresh!r}")
-    request.fresh = fresh.lower() in ("true", "1")
+    request.fresh = _flag("HOLDFAST_FRESH", False)
+    request.needs_empty_targets = not _flag("HOLDFAST_KEEP_OUTPUT", not request.fresh)
     replaces = os.environ.get("HOLDFAST_REPLACES_GENERATION") or "0"
     if not replaces.isdecimal() or int(replaces) >= 1 << 32 or replaces != "0" and not int(replaces):
         raise JobProgramError(f"HOLDFAST_REPLACES_GENERATION must be a number of at least 1, but is {replaces!r}")
     request.replaces_generation = int(replaces)
     dropped = os.environ.get("HOLDFAST_DROP_STATES", "").split(",")
     request.dropped_states.extend(state.strip() for state in dropped if state.strip())
+
+
+def _flag(name: str, unset: bool) -> bool:
+    text = os.environ.get(name) or str(unset)
+    if text.lower() not in ("true", "false", "1", "0"):
+        raise JobProgramError(f"{name} must be true or false, but is {text!r}")
+    return text.lower() in ("true", "1")
 
 
 def release() -> str:

@@ -13,7 +13,7 @@ import msgspec
 from holdfast.changes import ABSENT, Change, changed_type
 from holdfast.engine.statecodec.typewalk import Known, fields_of, parts
 from holdfast.errors import JobProgramError, UnreadableError
-from holdfast.schemas import NO_VALUE, WithGaps
+from holdfast.schemas import NO_VALUE, ROW_STAYS, WithGaps
 
 from .columns import columns_of
 from .defaults import has_class_defaults, runs_user_code, set_defaults
@@ -27,7 +27,8 @@ log = logging.getLogger("holdfast")
 class RowReader:
     """Converts rows into values of one type."""
 
-    def __init__(self, type_: Any) -> None:
+    def __init__(self, type_: Any, feeds_rows: bool = False) -> None:
+        self._feeds_rows = feeds_rows
         self._kind, self._name = parts(type_)[0], getattr(type_, "__name__", str(type_))
         self._columns = columns_of(type_)
         self._is_tuple = bool(self._columns) and issubclass(self._kind, tuple)  # msgspec would expect an array
@@ -47,7 +48,7 @@ class RowReader:
         self._has_warned = False
 
     def read_all(self, rows: list[Any]) -> list[Any]:
-        """Reads a batch. Null values, which are Kafka's tombstones, are left out."""
+        """Reads a batch. Null values, which are Kafka's tombstones, are left out, or fail if the reader feeds rows."""
         self.shape.watch(rows)
         with suppress(msgspec.DecodeError, ValueError, TypeError):
             if not self._is_tuple and not self.shape.may_be_respelled(rows):
@@ -55,7 +56,10 @@ class RowReader:
                 if self._has_defaults:
                     set_defaults(values)
                 return values
+        self.shape.search_closely(len(rows))
         if not self._has_warned and any(self.shape.is_tombstone(row or None) for row in rows):
+            if self._feeds_rows:
+                raise UnreadableError(ROW_STAYS)
             self._has_warned = True
             log.warning("a source with a format leaves out tombstones; to get them, read the topic with a deserializer")
         return WithGaps([NO_VALUE if self.shape.is_tombstone(row or None) else self.read(row) for row in rows])
@@ -139,6 +143,6 @@ class ChangeReader:
         return change
 
 
-def reader_of(type_: Any) -> RowReader | ChangeReader:
+def reader_of(type_: Any, feeds_rows: bool = False) -> RowReader | ChangeReader:
     """Returns the reader for a type. With None, rows become dicts."""
-    return ChangeReader(changed_type(type_) or Any) if parts(type_)[0] is Change else RowReader(type_ or Any)
+    return ChangeReader(changed_type(type_) or Any) if parts(type_)[0] is Change else RowReader(type_ or Any, feeds_rows)

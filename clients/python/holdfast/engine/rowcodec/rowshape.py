@@ -29,6 +29,8 @@ LITERAL = re.compile(rb"true|false|-?\d+(\.\d+)?([eE][-+]?\d+)?")
 WITHOUT_TEXT = bool, int, float, Decimal, date, datetime, time
 LOWER_CASE = bytes.maketrans(ascii_uppercase.encode(), ascii_lowercase.encode())
 WATCHED_ROWS, MOST_OTHERS, MOST_SHOWN = 1000, 64, 8
+FILLS, DIFFERS = 1, 2  # another spelling has filled its field; it has occurred beside the exact name, with another value
+MOST_SPELLINGS, SEARCH_EVERY = 1024, 100_000
 
 log = logging.getLogger("holdfast")
 
@@ -115,20 +117,37 @@ class Fields(Part):
         self._required = [c.name for c in columns if not c.has_default and not c.nullable()]
         self.missing = set(self.parts)  # the fields that no object has had, and that have not been reported
         self.others: list[str] = []  # the names that no field takes
+        self._spellings: dict[str, int] = {}  # what is known about other spellings of the fields' names
 
-    def respelled(self, found: dict[str, Raw]) -> dict[str, Raw]:
-        """Returns the members of an object by the names of their fields. An exact name wins over other spellings."""
+    def respelled(self, found: dict[str, Raw], fills: int = FILLS) -> dict[str, Raw]:
+        """Returns the members of an object by the names of their fields. An exact name wins over other spellings, and one that
+        has turned out to be another field keeps its name. `fills` is 0 if the object is only looked at.
+        """
         if found.keys() <= self.parts.keys():
             return found
         named = {}
         for name, raw in found.items():
-            field = self._by_fold.get(_fold(name), name)
-            if name in self.parts or field in found:
+            field = name if name in self.parts else self._by_fold.get(_fold(name), name)
+            if field != name and not self._fills(name, field, found, fills):
                 field = name
             elif field in named:
                 raise msgspec.ValidationError(f"two fields differ only in how the name `{field}` is spelled")
             named[field] = raw
         return named
+
+    def _fills(self, name: str, field: str, found: dict[str, Raw], fills: int) -> bool:
+        known = self._spellings.get(name, 0)
+        learned = 0 if known & DIFFERS else fills
+        if field in found:
+            learned = 0 if found[field] == found[name] else DIFFERS
+        if learned & ~known and (known or len(self._spellings) < MOST_SPELLINGS):
+            self._spellings[name] = known | learned
+        if learned == DIFFERS and known & FILLS:
+            raise msgspec.ValidationError(
+                f"earlier records have filled `{field}` from `{name:.100}`, which has turned out to be another field; "
+                f"declare `{name:.100}` as well, so that each name fills only its own field"
+            )
+        return field not in found and not known & DIFFERS
 
     def conform(self, raw: Raw) -> Raw:
         if bytes(raw)[:1] != b"{":
@@ -148,7 +167,7 @@ class Fields(Part):
         if bytes(raw)[:1] != b"{":
             return
         known = len(self.others)
-        for name, value in self.respelled(members(raw)).items():
+        for name, value in self.respelled(members(raw), fills=0).items():
             if name in self.parts:
                 self.missing.discard(name)
                 self.parts[name].note(value)
@@ -175,6 +194,11 @@ def _columns_to_read(kind: Any) -> list[Column]:
     return [column for column in named if isinstance(column.name, str)]
 
 
+def _labels_of(names: Iterable[str]) -> list[tuple[bytes, bytes]]:
+    """Returns the text before the value of each name, as it is and folded."""
+    return [(label := _encode(name) + b":", _folded(label)) for name in names]
+
+
 class RowShape:
     """The names and the spellings of values that one type takes."""
 
@@ -184,9 +208,11 @@ class RowShape:
         self.root = self._part(type_)
         self._takes_null = branches_of(type_) != [type_]
         self._unwatched = WATCHED_ROWS if self._classes else 0
-        # msgspec refuses a row that lacks any other field, so only these names have to be searched for.
+        # msgspec refuses a row that lacks any other field, so only these names have to be searched for in every row.
         optional = {name for fields in self._classes.values() for name in fields.optional}
-        self._labels = [(label := _encode(name) + b":", _folded(label)) for name in optional]
+        self._labels = _labels_of(optional)
+        self._all_labels = _labels_of({name for fields in self._classes.values() for name in fields.parts})
+        self._searched = 0  # all names are searched for in the first WATCHED_ROWS of every SEARCH_EVERY rows
         self._has_wide_names = not all(map(str.isascii, optional))
 
     def _part(self, hint: Any) -> Part:
@@ -212,13 +238,21 @@ class RowShape:
         """Reports whether a record has no value. Some producers write null instead."""
         return row is None or row == b"null" and isinstance(self.root, Fields) and not self._takes_null
 
-    def may_be_respelled(self, rows: Iterable[Any]) -> bool:
-        """Reports whether some row may have another spelling of a field that msgspec would give its default. No row is parsed."""
-        if not self._labels or self._has_wide_names:
+    def may_be_respelled(self, rows: Sequence[Any]) -> bool:
+        """Reports whether some row may have another spelling of a field that msgspec would give its default. No row is parsed.
+        Some rows are searched for all fields, to find a spelling that occurs beside the exact name.
+        """
+        labels = self._all_labels if self._searched < WATCHED_ROWS else self._labels
+        self._searched = 0 if self._searched >= SEARCH_EVERY else self._searched + len(rows)
+        if not labels or self._has_wide_names:
             return self._has_wide_names
         text = b"".join(rows)
         letters = _folded(text)
-        return any(letters.count(folded) != text.count(label) for label, folded in self._labels)
+        return any(letters.count(folded) != text.count(label) for label, folded in labels)
+
+    def search_closely(self, rows: int) -> None:
+        """Makes `may_be_respelled` search for all fields in so many further rows, and in WATCHED_ROWS after those."""
+        self._searched = -rows
 
     def conform(self, row: Any) -> bytes:
         """Returns a row with the names and the notation of the type. Raises msgspec.DecodeError."""

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import dataclasses
 import io
-import logging
 import operator
 import struct
 from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -20,8 +19,6 @@ from .typewalk import parts, same
 
 _INT64, _FLOAT64, LENGTH = struct.Struct("<q"), struct.Struct("<d"), struct.Struct("<I")
 UNTYPED = (None, dict, list, object, Any)
-
-log = logging.getLogger("holdfast")
 
 
 Together = Callable[[list[Any]], "list[Any] | None"]
@@ -127,7 +124,7 @@ def codec_of(type_: Any, state: str, renamed: Mapping[str, str] | None = None) -
     kind, args = parts(type_)
     untyped = kind in UNTYPED and not args and not isinstance(type_, str)
     if not renamed and (untyped or kind is type_ and not isinstance(kind, type)):
-        json: Any = ExactJson(state, {})
+        json: Any = ExactJson({})
     else:
         try:
             json = TypedJson(state, type_, renamed or {})
@@ -165,9 +162,9 @@ def _attempted(convert: Together) -> Together:
 
 
 def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
-    """Wraps a codec so that it converts each value to the declared type, or rejects the value. If a value would be decoded as an
-    unequal value or as another class, this is logged once per class."""
-    type_, convert, told = codec.type, codec.hold, set()
+    """Wraps a codec so that it converts each value to the declared type, or rejects the value. It also rejects a value that would
+    be decoded as an unequal value, or that would lose its class."""
+    type_, convert = codec.type, codec.hold
     certain = type_ not in (int, str)
 
     def hold(value: Any) -> Any:
@@ -181,11 +178,10 @@ def _holding(codec: Codec, state: str) -> Callable[[Any], Any]:
             raise StateError(f"{state} has the type {type_.__name__}, and cannot keep {given}{reason}") from None
         kind = type(value)
         plain = kind.__module__ in ("builtins", "numpy")
-        if kind not in told and (not plain or kind is not memoryview and held != value and held == held):
-            told.add(kind)
-            log.warning(
-                "%s has the type %s, so the %s %.60r comes back as %.60r; declare it with the type %s to keep such values",
-                state, type_.__name__, kind.__name__, value, held, kind.__name__,
+        if not plain or kind is not memoryview and held != value and held == held:
+            raise StateError(
+                f"{state} has the type {type_.__name__}, so the {kind.__name__} {value!r:.60} would come back as {held!r:.60}; "
+                f"convert the value, or declare the type {kind.__name__}"
             )
         return held
 

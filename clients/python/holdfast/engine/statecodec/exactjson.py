@@ -6,7 +6,6 @@ with $ encodes a value that JSON cannot represent, such as {"$tuple":[1,2]}."""
 from __future__ import annotations
 
 import json
-import logging
 import numbers
 from base64 import b64decode, b64encode
 from collections import Counter, OrderedDict, defaultdict, deque
@@ -22,8 +21,6 @@ from typing import Any, NamedTuple
 from uuid import UUID
 
 import msgspec
-
-log = logging.getLogger("holdfast")
 
 ATOMS = {str, int, float, bool, type(None)}
 EXACT = ATOMS - {float}  # JSON can represent all values of these types
@@ -103,7 +100,7 @@ BASES: dict[type, Callable[[Any], Any]] = {
     str: str.__str__, int: int.__int__, float: float.__float__, tuple: tuple, list: list, dict: dict, bytes: bytes, set: set,
     frozenset: frozenset,
 }
-"""The base types in which instances of unknown subclasses are stored."""
+"""The base types that stand for instances of unknown subclasses in keys, and for those of numpy."""
 
 FOREIGN: dict[type, Callable[[Any], Any]] = {
     datetime: lambda value: datetime.fromisoformat(datetime.isoformat(value)), numbers.Integral: index, numbers.Real: float,
@@ -174,15 +171,22 @@ def loads(text: bytes) -> Any:
         return json.loads(text)
 
 
-class ExactJson:
-    """Encodes the values of one state. `forms` holds the encodings of the program's own classes."""
+def _advice(kind: type) -> str:
+    return (
+        " unless the type of the state names this class: declare the type in the state's descriptor, as `accumulator_type`"
+        f" or `row_type`, or with returns({kind.__name__}) on the stream before a window or a join"
+    )
 
-    def __init__(self, state: str, forms: dict[type, Form]) -> None:
-        self._state, self._forms = state, FORMS | forms
+
+class ExactJson:
+    """Encodes the values of one state. `forms` holds the encodings of the program's own classes. With `of_keys`, an instance
+    of any other subclass is stored as its base type, to which it is equal."""
+
+    def __init__(self, forms: dict[type, Form], *, of_keys: bool = False) -> None:
+        self._of_keys, self._forms = of_keys, FORMS | forms
         self._makers: dict[str, Callable[[Any], Any]] = {f"${full_name(kind)}": form.make for kind, form in forms.items()}
         self._makers |= {f"${form.name}": form.make for form in self._forms.values()} | {"$dict": dict}
         self._read = json.JSONDecoder(object_hook=self._made).decode
-        self._lost: set[type] = set()
         self._nameless = False  # set if the value being read contains a Nameless
 
     def rename(self, today: str, before: str) -> bool:
@@ -261,20 +265,12 @@ class ExactJson:
                     made = make(value)
                 except TypeError:  # numpy's timedelta64 claims to be a number
                     break
-                self._lose(kind, base)
-                return self.raw(made)
+                is_foreign = base in FOREIGN and (base is not datetime or made == value)
+                if self._of_keys or is_foreign or kind.__module__ == "numpy":
+                    return self.raw(made)
+                raise Unkept(f"a {kind.__name__} would come back as {type(made).__name__}{_advice(kind)}", value)
         has_fields = any(hasattr(kind, name) for name in ("__dataclass_fields__", "model_fields", "__struct_fields__"))
-        advice = (
-            " unless the type of the state names this class: declare the type in the state's descriptor, as `accumulator_type`"
-            f" or `row_type`, or with returns({kind.__name__}) on the stream before a window or a join"
-        ) if has_fields or issubclass(kind, Enum) else ""
-        raise Unkept(f"a {kind.__name__} cannot be kept{advice}", value)
-
-    def _lose(self, kind: type, base: type) -> None:
-        """Handles an instance of a class that the declared type does not name. The instance is restored as the base type."""
-        if kind not in self._lost and base not in (float, numbers.Integral, numbers.Real):  # numbers are equal
-            self._lost.add(kind)
-            log.warning("%s: a %s comes back as %s, unless its type names that class", self._state, kind.__name__, base.__name__)
+        raise Unkept(f"a {kind.__name__} cannot be kept{_advice(kind) if has_fields or issubclass(kind, Enum) else ''}", value)
 
     def _made(self, found: dict[str, Any]) -> Any:
         if len(found) == 1:

@@ -8,6 +8,7 @@ import dataclasses
 import logging
 import operator
 import struct
+import sys
 from collections import Counter
 from collections.abc import Callable
 from datetime import date, datetime, time, timezone
@@ -22,7 +23,7 @@ from holdfast._proto import job_pb2 as job
 from holdfast.errors import JobProgramError, StateError
 
 from .codec import BYTES, FLOAT64, SCALARS, STRING, Codec, same
-from .compositekeys import CompositeKeys
+from .compositekeys import MixedNumbers, NumberTypes, leaves_of
 from .exactjson import ExactJson, Unkept, dumps, of_numpy
 from .stateschema import warn_if_undescribed
 from .typewalk import Types, parts
@@ -79,11 +80,12 @@ class TextKeys:
         self.type = parts(type_)[0]
         if not isinstance(self.type, type) or getattr(self.type, "__hash__", None) is None or self.type in (object, Any):
             raise Unkept(f"{getattr(type_, '__name__', type_)!s} cannot be the type of keys")
-        self._json = ExactJson("a key", Types(type_).forms)
+        self._json = ExactJson(Types(type_).forms, of_keys=True)
         form = self._json.form(self.type)
         if form is None:
             raise Unkept(f"{self.type.__name__} cannot be the type of keys")
         self._take, self._make, self._name = form.take, form.make, f"${form.name}"
+        self._numbers = NumberTypes()
         self.is_text = self.type in (date, datetime, time, Decimal, Fraction, UUID)
         if issubclass(self.type, Enum):
             self.is_text = all(type(member.value) is str for member in self.type)
@@ -93,6 +95,7 @@ class TextKeys:
             raise TypeError(f"it is {type(key).__name__}")
         if self.is_text:
             return str(self._take(_same(key)))
+        self._numbers.check(key)
         return dumps(_alike({self._name: self._json.raw(self._take(key))})[self._name])
 
     def decode(self, text: str) -> Any:
@@ -128,6 +131,9 @@ def _texts(type_: type) -> TextKeys | None:
 
 
 def refused_key(state: str, codec: Codec, key: Any) -> StateError:
+    """Returns the error for a key of a map, while the exception of its encoder is being handled."""
+    if isinstance(cause := sys.exc_info()[1], MixedNumbers):
+        return StateError(f"{state}: {cause}")
     given = f"{key!r:.60} of the type {type(key).__name__}"
     return StateError(f"{state} has keys of the type {codec.type.__name__} (key_type=), and cannot have {given}")
 
@@ -188,7 +194,6 @@ class Keys:
     def __init__(self, stored: str = "") -> None:
         self.nullable = False  # None is a key
         self._of_join = False
-        self._composites = CompositeKeys()
         self.has_null = False  # it has come
         # The key type of the existing state, as nodes name it, including keys that have arrived since. Bytes count as strings
         # (4.11).
@@ -268,9 +273,10 @@ class Keys:
             key, type_ = of_numpy(key), _type_of(key)
             self._check(key, type_)
         try:
-            if self._of_join and self.stored == "json" and not self._composites.can_match(key):
-                return self._null()
-            return self._encode(key)
+            held = self._encode(key)
+            if self._of_join and self.stored == "json" and "null" in held and any(part is None for part in leaves_of(key)):
+                return self._null()  # as in SQL, the key has no partners
+            return held
         except Unkept as error:
             (part,) = error.args[1:] or (key,)
             what = f"a {type_.__name__} with a {type(part).__name__} cannot be a key"

@@ -46,7 +46,7 @@ class TypedJson:
     def __init__(self, state: str, type_: Any, renamed: Mapping[str, str]) -> None:
         types = Types(type_)
         self._type, self._known, self._unread = type_, types.known, types.unread
-        self._exact = ExactJson(state, types.forms)
+        self._exact = ExactJson(types.forms)
         self._encode = msgspec.json.Encoder(enc_hook=_encoded).encode
         self._former = self._rename(renamed)
         self._state, self._misfits, self._told = state, 0, set[str]()
@@ -262,7 +262,8 @@ class TypedJson:
         """Reports whether the decoded value equals the written value, with the same types in all its parts."""
         kind, other = type(made), type(value)
         if isinstance(made, _SCALARS):
-            return (kind is other or self._exact.form(other) is None) and (made == value or made != made and value != value)
+            is_plain = kind is other or other in ATOMS or other.__module__ == "numpy"
+            return is_plain and (made == value or made != made and value != value)
         if kind is not other:
             return False
         if isinstance(made, (datetime, time)):  # in a repeated hour, a time never equals one in another zone
@@ -278,7 +279,7 @@ class TypedJson:
         known = self._known.get(kind)
         if known and not known.validates:
             if hasattr(value, "__dict__") and len(value.__dict__) > len(known.fields):
-                self._report_attributes(known, made, value)
+                self._check_attributes(known, made, value)
             return all(map(self._alike, known.values(made), known.values(value)))
         if made == value or made != made and value != value:
             return True
@@ -289,14 +290,16 @@ class TypedJson:
             map(self._alike, known.values(made), known.values(value))
         )
 
-    def _report_attributes(self, known: Known, made: Any, value: Any) -> None:
-        """Warns once about attributes of an object that are not fields of its class, and so are lost."""
+    def _check_attributes(self, known: Known, made: Any, value: Any) -> None:
+        """Raises Unkept for an attribute that is not a field of its class, unless creating the object restores it."""
         kind = type(value)
-        for name in value.__dict__.keys() - known.fields.keys() - made.__dict__.keys():
-            place = f"{kind.__name__}.{name}"
-            if place not in self._told and not hasattr(getattr(kind, name, None), "__get__"):  # a cached property is recomputed
-                self._told.add(place)
-                log.warning("%s: %s is not a field of its class, so it is not kept; declare it as a field", self._state, place)
+        for name in value.__dict__.keys() - known.fields.keys():
+            if hasattr(getattr(kind, name, None), "__get__"):  # a cached property is recomputed
+                continue
+            own = value.__dict__[name]
+            is_data = type(own) in (list, dict, *ATOMS) or self._exact.form(type(own)) is not None
+            if name not in made.__dict__ or is_data and not self._alike(made.__dict__[name], own):
+                raise Unkept(f"{kind.__name__}.{name} is not a field of its class, so it would be lost; declare it as a field")
 
     def _make_alike(self, one: Callable[[], Any] | None, other: Callable[[], Any] | None) -> bool:
         """Reports whether two defaultdict factories are the same, or produce the same value, like int and `lambda: 0`."""

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from datetime import timedelta
@@ -16,7 +17,7 @@ from holdfast.engine.chain.stages import Columns, Stage
 from holdfast.engine.chain.task import Task
 from holdfast.engine.edgecodec.crossing import Crossing
 from holdfast.engine.statecodec.keys import Keys
-from holdfast.engine.transport.sinks import Output, ProducerRecord, writable
+from holdfast.engine.transport.sinks import MOST_AHEAD, Output, ProducerRecord
 from holdfast.errors import JobProgramError, StateError, TooLargeError
 from holdfast.functions import RuntimeContext
 from holdfast.schemas import NO_VALUE, WithGaps
@@ -30,8 +31,9 @@ MAX_ORIGINS = 500  # how many earlier jobs are remembered, whose records may be 
 SERVERS = "bootstrap.servers"
 REVISION, TIME = "__holdfast.revision", "__holdfast.timestamp"
 """Two record headers. The first marks a record that derives from a revised result. The second carries a time that Kafka would
-refuse as a timestamp.
+refuse as a timestamp, or that is old.
 """
+OLD_AFTER = 60_000  # the age in ms from which a record gets the time of writing, because a topic's retention counts from that
 
 
 class ThroughSink:
@@ -119,8 +121,11 @@ class Passing:
         headers = [header for header in given if header[0] not in (REVISION, TIME)]
         if self._task.revised():
             headers.append((REVISION, b""))
-        if timestamp is not None and writable(timestamp) != timestamp:
-            headers.append((TIME, b"%d" % timestamp))
+        if timestamp is not None:
+            now = time.time_ns() // 1_000_000
+            if not now - OLD_AFTER <= timestamp <= now + MOST_AHEAD:
+                headers.append((TIME, b"%d" % timestamp))
+                timestamp = now
         return ProducerRecord(self._origin + cell, key, headers=headers, timestamp=timestamp)
 
 

@@ -161,12 +161,6 @@ class TopicClient(Client):
                 f"the topic {name!r} is compacted (cleanup.policy={policy}): only the newest record of each key would reach the "
                 "next part of the job; set cleanup.policy=delete"
             )
-        if (retention := config["retention.ms"].value) != "-1":
-            self.log.warning(
-                "Kafka deletes records from the topic %s between two parts of the job by their event time, "
-                "even if they are unread "
-                "(retention.ms=%s); retention.ms=-1 keeps them", name, retention,
-            )
 
     def delete(self, positions: list[job.Position]) -> None:
         """Deletes the records before the given positions of one topic, without waiting. If the deletion fails, the next call

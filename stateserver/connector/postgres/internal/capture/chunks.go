@@ -104,22 +104,28 @@ func (r *Reader) BeginReading(ctx context.Context, db *Session, t *Followed) (*S
 }
 
 // ReadChunk reads the next rows of a table into r.chunk, unless it gets no snapshot that counts.
-func (r *Reader) ReadChunk(ctx context.Context, t *Followed) error {
-	seen, err := r.BeginReading(ctx, r.DB, t)
+func (r *Reader) ReadChunk(ctx context.Context, t *Followed) (err error) {
+	db, seen := r.frozen.db, r.frozen.seen
+	if !r.bounded() {
+		db = r.DB
+		seen, err = r.BeginReading(ctx, db, t)
+	}
 	if seen == nil || err != nil {
 		return err
 	}
 	c := &r.chunk
 	*c = chunk{snapshot: seen, records: c.records[:0], text: c.text[:0], keys: c.keys[:0], keyEnds: append(c.keyEnds[:0], 0)}
 	r.joins.beginChunk(seen)
-	if err := r.readRows(ctx, t); err != nil {
+	if err := r.readRows(ctx, db, t); err != nil {
 		return err
 	}
-	if err := r.limitReading(ctx, t); err != nil {
-		return err
-	}
-	if err := r.DB.Finish(ctx, t.Table); err != nil {
-		return err
+	if !r.bounded() {
+		if err := r.limitReading(ctx, t); err != nil {
+			return err
+		}
+		if err := db.Finish(ctx, t.Table); err != nil {
+			return err
+		}
 	}
 	if !r.bounded() || c.needs != 0 {
 		err = r.DB.MakeDurable(ctx, seen)
@@ -155,7 +161,7 @@ func olderTransaction(x XID) string {
 }
 
 // readRows runs the query of a chunk.
-func (r *Reader) readRows(ctx context.Context, t *Followed) error {
+func (r *Reader) readRows(ctx context.Context, db *Session, t *Followed) error {
 	c, l, limit := &r.chunk, t.Current, min(t.chunkRows, r.ChunkRows)
 	row, names := l.BlankRow()
 	joined := r.IsJoined()
@@ -166,7 +172,7 @@ func (r *Reader) readRows(ctx context.Context, t *Followed) error {
 	encode := r.consumer.ChunkEncoder(t)
 	returned, illegible := 0, ""
 	var refusal error
-	err := r.Rules.QueryRows(ctx, r.DB, t.Table, RowQuery{sql, len(names), slices.Concat(t.Reading.Last, t.Reading.End), l.Formats(len(names))}, func(values [][]byte) {
+	err := r.Rules.QueryRows(ctx, db, t.Table, RowQuery{sql, len(names), slices.Concat(t.Reading.Last, t.Reading.End), l.Formats(len(names))}, func(values [][]byte) {
 		returned++
 		if len(c.text) > 2*chunkBytes { // the next chunk has the remaining rows
 			return

@@ -35,6 +35,7 @@ const (
 	gapPartitionAttached source.Gap = "partition_attached"
 	gapPartitionRemoved  source.Gap = "partition_removed"
 	gapPartitionRewrite  source.Gap = "partition_truncated"
+	gapSnapshotLost      source.Gap = "snapshot_lost"
 	GapNotInserted       source.Gap = "row_changed"
 	gapMisfit            source.Gap = "change_unusable"
 )

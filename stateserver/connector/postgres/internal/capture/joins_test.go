@@ -89,6 +89,9 @@ func TestJoins_RowsWaitForTheirTable(t *testing.T) {
 			db.Query(t, "BEGIN; INSERT INTO headers VALUES (7); INSERT INTO lines VALUES (7); COMMIT")
 			table.catchUp()
 			stream.awaitEmitted(table, 6) // old rows do not wait again
+			if mode == modeSnapshot {     // its one snapshot lacks the new row
+				return
+			}
 			stream.expectHeld(table, 6)
 			table.checkpoint()
 			stream.awaitEmitted(table, 7)

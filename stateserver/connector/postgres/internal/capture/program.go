@@ -3,6 +3,8 @@ package capture
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/holdfast-io/holdfast/clients/go/source"
@@ -14,6 +16,8 @@ type programConsumer struct {
 	rules   programRules
 	types   map[uint32]valueType
 	scratch []byte
+	// isFiltered is set if a filter may have kept any row from its receivers.
+	isFiltered bool
 }
 
 // OpenReader implements [Rules].
@@ -45,8 +49,27 @@ func (r *programConsumer) Receive(ctx context.Context, limit int, until LSN) (re
 // Reset implements [Consumer].
 func (r *programConsumer) Reset() { clear(r.types) }
 
-// CheckDefinitions implements [Consumer]. A program depends only on its tables.
-func (*programConsumer) CheckDefinitions(context.Context, []*Table) error { return nil }
+// CheckDefinitions implements [Consumer]. A new source needs former rows if a sink has another key than the table.
+func (r *programConsumer) CheckDefinitions(_ context.Context, tables []*Table) error {
+	r.isFiltered = r.Spec.IsFiltered != nil && r.Spec.IsFiltered(r.Options.JobID)
+	if !r.IsNew() || r.Spec.SinkKeys == nil {
+		return nil
+	}
+	keys := r.Spec.SinkKeys(r.Options.JobID)
+	for _, sink := range slices.Sorted(maps.Keys(keys)) {
+		for _, t := range tables {
+			lacking := t.WithoutFormerRows()
+			for _, column := range t.ColumnNames() {
+				if len(lacking) > 0 && !slices.Contains(t.Key, column) && slices.ContainsFunc(keys[sink], sameColumn(column)) {
+					return NeedsUser("the key of the sink %s has the column %q, whose former values %s does not log, so updates and deletes would leave "+
+						"old rows behind; give the sink the key (%s), or run:%s and `holdfast resume %s`",
+						sink, column, t.Name, t.keyList(), logFormerRows(lacking), r.Spec.Owner.JobName)
+				}
+			}
+		}
+	}
+	return nil
+}
 
 // ChunkEncoder implements [Consumer]. A row that does not fit the program's type fails only its own record.
 func (*programConsumer) ChunkEncoder(t *Followed) func([]byte, Tuple) (Record, error) {
@@ -72,13 +95,17 @@ func (r *programConsumer) NoteTable(t *Table) {
 	if len(lacking) == 0 || len(lacking) == len(t.Parts) || r.Emit == EmitInserts || r.bounded() || !t.allowsFull() {
 		return
 	}
-	text := fmt.Sprintf("some updates and deletes of %s have no `before`, because the table and each of its partitions need the replica identity "+
-		"FULL, which partitions do not inherit; run:", t.Name)
-	for _, name := range lacking[:min(len(lacking), mostNamedParts)] {
+	r.noticeOnce("identity-"+lacking[len(lacking)-1], fmt.Sprintf("some updates and deletes of %s have no `before`, because the table and each of "+
+		"its partitions need the replica identity FULL, which partitions do not inherit; run:%s", t.Name, logFormerRows(lacking)))
+}
+
+// logFormerRows returns the statements that give tables the replica identity FULL, each after a space.
+func logFormerRows(names []string) (text string) {
+	for _, name := range names[:min(len(names), mostNamedParts)] {
 		text += fmt.Sprintf(" ALTER TABLE %s REPLICA IDENTITY FULL;", name)
 	}
-	if more := len(lacking) - mostNamedParts; more > 0 {
+	if more := len(names) - mostNamedParts; more > 0 {
 		text += fmt.Sprintf(" and the same for %d more", more)
 	}
-	r.noticeOnce("identity-"+lacking[len(lacking)-1], text)
+	return text
 }

@@ -74,14 +74,14 @@ func (r *programConsumer) NeedsValues(i int) bool {
 	if r.Emit == EmitInserts && c.Kind != pglogrepl.MessageTypeInsert {
 		return false
 	}
-	always := r.Unchanged == "fetch" || r.Unchanged == "auto" && r.fields != nil
+	always := r.Unchanged == "fetch" || r.Unchanged == "auto" && (r.fields != nil || r.isFiltered)
 	return always || c.Op == OpCreate || c.Table.Reading != nil && c.Table.Reading.Again
 }
 
 // WithoutRow handles a change whose row no longer exists, so that its values are gone for good. A later change deletes the row. The
 // change is dropped if a receiver would have to reject it without those values.
 func (r *programConsumer) WithoutRow(c *Change) {
-	mayBeNew := c.Op == OpCreate || c.Table.Reading != nil
+	mayBeNew := c.Op == OpCreate || r.isFiltered || c.Table.Reading != nil
 	if !slices.ContainsFunc(c.Missing(), func(f Field) bool { return f.Required || mayBeNew && c.Table.Column(f.Column).NotNull }) {
 		return
 	}

@@ -54,6 +54,7 @@ type Reader struct {
 	DB      *Session
 	stream  *stream
 	decoder *decoder
+	frozen  frozen
 	Tables  []*Followed
 	// `publications` has the quoted names of the stream's publications.
 	publications []string
@@ -229,6 +230,7 @@ func (r *Reader) Step(ctx context.Context, b *source.Batch, limit int) error {
 	}
 	switch {
 	case t == nil && r.bounded():
+		r.thaw()
 		return errEnd
 	case t != nil && until == 0 && time.Now().After(r.nextChunk):
 		return r.consumer.ReadTable(ctx, t)
@@ -435,6 +437,7 @@ func (r *Reader) Disconnect() {
 	if r.DB != nil {
 		r.DB.Close()
 	}
+	r.thaw()
 	r.DB, r.stream, r.decoder, r.Pending, r.Room, r.chunk, r.sample = nil, nil, nil, nil, nil, chunk{}, 0
 	r.joins = joins{tables: r.joins.tables}
 	r.consumer.Reset()

@@ -145,3 +145,17 @@ func TestSetUp_PublicationWithSomeColumnsOrRows(t *testing.T) {
 	db.Query(t, "UPDATE t SET v = 2")
 	j.catchUp().expectValues(1, `{"op":"u","key":{"id":1},"before":null,"after":{"id":1,"v":2}}`)
 }
+
+func TestSetUp_ASinkWithAnotherKeyNeedsFormerRows(t *testing.T) {
+	t.Parallel()
+	db := postgrestest.StartLogical(t)
+	db.Query(t, "CREATE TABLE users (id int PRIMARY KEY, email text UNIQUE); INSERT INTO users VALUES (1, 'old')")
+	j := newJob(t, db, "users")
+	j.spec.SinkKeys = func(string) map[string][]string { return map[string][]string{"by-id": {"ID"}, "by-email": {"email"}} }
+	const remedy = "ALTER TABLE public.users REPLICA IDENTITY FULL;"
+	if err := j.start(false).failure(); !StopsJob(err) || !strings.Contains(err.Error(), "by-email") || !strings.Contains(err.Error(), remedy) || len(j.values) > 0 {
+		t.Fatalf("the source stopped with %q after %d rows, want the remedy before any row", err, len(j.values))
+	}
+	db.Query(t, remedy)
+	j.start(false).catchUp().expectCopy("users")
+}

@@ -51,9 +51,16 @@ const GivingWay = "SET LOCAL lock_timeout = '300ms'; "
 // Commit ends the transaction.
 func (s *Session) Commit(ctx context.Context) error { return s.Exec(ctx, "COMMIT") }
 
-// Finish ends a transaction that has read the given tables. To an older snapshot, a table that has been rewritten looks empty, so that is
-// an error.
+// Finish ends a transaction that has read the given tables, unless one of them was rewritten.
 func (s *Session) Finish(ctx context.Context, tables ...*Table) error {
+	if err := s.checkNotRewritten(ctx, tables); err != nil {
+		return err
+	}
+	return s.Commit(ctx)
+}
+
+// checkNotRewritten returns an error if a table was rewritten after the transaction's snapshot, to which it then looks empty.
+func (s *Session) checkNotRewritten(ctx context.Context, tables []*Table) error {
 	const sql = "SELECT bool_or(relfilenode <> pg_relation_filenode(oid)) AS rewritten FROM pg_class WHERE oid = ANY ($1::oid[])"
 	switch rewritten, err := pgquery.Value[bool](ctx, s.Get, sql, PartList(tables...)); {
 	case err != nil:
@@ -61,7 +68,7 @@ func (s *Session) Finish(ctx context.Context, tables ...*Table) error {
 	case rewritten:
 		return Waiting("a table was rewritten while the source read it")
 	}
-	return s.Commit(ctx)
+	return nil
 }
 
 // MakeDurable returns once everything that a snapshot has seen is on the server's disk. With synchronous_commit off, a transaction is

@@ -30,7 +30,7 @@ type Settings struct {
 	Emit        string         `key:"emit" default:"changes" choices:"changes,inserts" doc:"Whether the values are changes, or the plain rows of the initial snapshot and of inserts."`
 	EventTime   string         `key:"event-time" doc:"The column that has the timestamp of each record: an instant, or milliseconds since 1970. Several columns, such as date,time or year,month,day,hour, give a local time in time-zone."`
 	Excluded    []string       `key:"exclude-columns" doc:"Columns that the source leaves out, in any of its tables."`
-	Unchanged   string         `key:"unchanged-values" default:"auto" choices:"auto,absent,fetch" doc:"Whether a large value that an update has not changed is absent, or fetched from the table. auto fetches it if the program declares the fields of its rows."`
+	Unchanged   string         `key:"unchanged-values" default:"auto" choices:"auto,absent,fetch" doc:"Whether a large value that an update has not changed is absent, or fetched from the table. auto fetches it if the program declares the fields of its rows, or filters them."`
 	OnUpdate    string         `key:"on-update" default:"stop" choices:"stop,ignore" doc:"What an update does to a source that emits inserts."`
 	OnDelete    string         `key:"on-delete" default:"stop" choices:"stop,ignore" doc:"What a delete does to a source that emits inserts."`
 	OnTruncate  string         `key:"on-truncate" default:"stop" choices:"stop,ignore" doc:"What happens if a table is truncated, or a partition is truncated, detached or dropped. With ignore, the rows stay downstream."`

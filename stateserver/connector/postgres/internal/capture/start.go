@@ -41,6 +41,8 @@ type findings struct {
 	flushed     LSN
 	// `lost` is the gap that concerns all tables, or nil.
 	lost *Gap
+	// `fingerprints` has an element for each table of a bounded source.
+	fingerprints []string
 }
 
 // connect checks the server against the state, and starts the slot's changes at the position. It begins a new position for a new job,
@@ -61,6 +63,9 @@ func (r *Reader) connect(ctx context.Context) (err error) {
 		return err
 	}
 	if r.bounded() {
+		if f.fingerprints, err = r.freeze(ctx, f.tables); err != nil {
+			return err
+		}
 		return r.adopt(ctx, &f)
 	}
 	replication, err := r.DialReplication(ctx)
@@ -217,6 +222,9 @@ func (r *Reader) adopt(ctx context.Context, f *findings) (err error) {
 		}
 		r.rename(tables[i])
 		gaps[i] = r.tableGap(tables[i], f)
+		if gaps[i] == nil && r.bounded() {
+			gaps[i] = r.snapshotGap(tables[i], f.fingerprints[i])
+		}
 		if gaps[i] != nil && !r.accepts {
 			return r.consumer.OnGap(gaps[i])
 		}
@@ -231,6 +239,9 @@ func (r *Reader) adopt(ctx context.Context, f *findings) (err error) {
 	}
 	for i, t := range tables {
 		t.Progress = r.progressOf(t, gaps[i], f.lost != nil, since)
+		if t.Reading != nil && r.bounded() {
+			t.Reading.Fingerprint = f.fingerprints[i]
+		}
 		if was, member := r.shapes[t.Given], f.publication.Members[t.OID].Version; was == nil || gaps[i] != nil {
 			r.setShape(t.Given, shapeOf(t.Table, member))
 		} else {

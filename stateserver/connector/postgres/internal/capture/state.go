@@ -91,6 +91,8 @@ type Reading struct {
 	// snapshot in which End was the last key.
 	End    []string `json:"end,omitempty"`
 	NewEnd bool     `json:"new_end,omitempty"`
+	// Fingerprint stands for all rows in the snapshot of a bounded source. It is empty for other sources, and in a state of release 0.6.0.
+	Fingerprint string `json:"fingerprint,omitempty"`
 }
 
 func element(tag byte, v any) []byte {

@@ -117,9 +117,6 @@ func (t Table) creation() string {
 	return sql + "DO " + pgquery.Literal(KeepDumps(t.Name))
 }
 
-// StopsSubscriber is a key in the metadata of the problem that a table is not created, because a subscriber may lack it.
-const StopsSubscriber = "stops_subscriber"
-
 var subscribedQuery = "SELECT pubname FROM pg_publication p WHERE " + pgquery.Gets("to_regnamespace(quote_ident(current_schema()))") + " AND " + pgquery.HasSubscriber
 
 func (t Table) spareSubscribers(ctx context.Context, db *Session, create string) error {
@@ -130,9 +127,9 @@ func (t Table) spareSubscribers(ctx context.Context, db *Session, create string)
 	if len(found.Rows) == 0 {
 		return found.Err
 	}
-	return &publish.Problem{Metadata: map[string]string{StopsSubscriber: "true"}, Message: fmt.Sprintf(
+	return publish.Problemf(
 		"the publication %s would get the new table %s, and a subscriber that lacks it stops; run on the subscribers, and then here: %s; GRANT %s ON %[2]s TO %[5]s;",
-		found.Rows[0][0], t.Name, create, t.Privileges, pgquery.Quote(db.User))}
+		found.Rows[0][0], t.Name, create, t.Privileges, pgquery.Quote(db.User))
 }
 
 // IsRestoring is the condition that pg_restore is connected. It would fail on any object of its dump that Holdfast creates meanwhile.

@@ -7,6 +7,7 @@ import io.holdfast.kafka.JsonSerializationSchema;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.kafka.KafkaSink;
 import io.holdfast.kafka.ProducerRecord;
+import io.holdfast.runtime.ChangeRows;
 import io.holdfast.runtime.Node;
 import io.holdfast.runtime.Printer;
 import io.holdfast.runtime.RowEncoder;
@@ -54,13 +55,30 @@ public class DataStream<T> {
         return flatMap(function).returns(resultType);
     }
 
-    /** Keeps the values for which the function returns true. */
+    /**
+     * Keeps the values for which the function returns true. Of a stream of changes, it keeps the matching rows. Deletes pass without
+     * a call. If the function rejects an update, and also rejects the new row as an insert, the update becomes a delete. That does
+     * not hold after {@link #asEvents}, or if the function has keyed state.
+     */
     public SingleOutputStreamOperator<T> filter(FilterFunction<T> function) {
+        boolean ofRows = !edges.stream().allMatch(edge -> edge.from().emitsEvents());
         return this.<FilterFunction<T>, T>transform(FunctionKind.FUNCTION_KIND_FILTER, function, (f, value, out) -> {
-            if (f.filter(value)) {
+            if (ofRows && ChangeRows.replacesRow(value) && !out.hasKeyedState()) {
+                ChangeRows.filter(f, value, out);
+            } else if (f.filter(value)) {
                 out.collect(value);
             }
         }).returns(type);
+    }
+
+    /**
+     * Declares that each value is an event of its own, and does not update or delete a row. After this call, a filter only drops
+     * values, and windows, joins and rolling aggregates accept changes.
+     */
+    public SingleOutputStreamOperator<T> asEvents() {
+        SingleOutputStreamOperator<T> events = passedOn();
+        events.node.kind = FunctionKind.FUNCTION_KIND_EVENTS;
+        return events;
     }
 
     /** Turns each value into any number of results, with a function that has access to time and side outputs. */
@@ -208,7 +226,7 @@ public class DataStream<T> {
             StateDescriptor<?>... states) {
         Node step = env.graph.add(new Node(List.of(new Node.Argument(edges, in.asPlain(), null))));
         step.step.setUid(uid).setElsewhere(Elsewhere.newBuilder().setInputType(in.name()).setOutputType(out.name())
-                .addAllStates(Arrays.stream(states).map(state -> state.toProto(env.modes())).toList()));
+                .addAllStates(Arrays.stream(states).map(StateDescriptor::toProto).toList()));
         return env.behind(step, out);
     }
 

@@ -263,10 +263,14 @@ public final class StreamExecutionEnvironment {
     }
 
     <T> SingleOutputStreamOperator<T> deserialized(Node source, DeserializationSchema<T> schema) {
+        boolean readsRows = schema instanceof JsonDeserializationSchema<?>
+                || schema instanceof RowDeserializationSchema<?> rows && !ChangeRows.isChange(rows.getRowType());
         SingleOutputStreamOperator<T> values = behind(source, Types.BYTES, schema, (f, bytes, out) -> {
             T value = f instanceof JsonDeserializationSchema<T> json ? out.readJson(json) : f.deserialize(bytes);
             if (value != null) {
                 out.collect(value);
+            } else if (readsRows) {
+                out.leaveOutTombstone();
             }
         });
         values.node.opener = (f, stage) -> ((DeserializationSchema<?>) f).open(new SchemaContext(stage.modes()));

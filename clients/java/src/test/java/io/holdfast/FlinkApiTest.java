@@ -96,10 +96,10 @@ class FlinkApiTest {
                 new JsonDeserializationSchema<>(Bean.class, mapper).deserialize(json)));
     }
 
-    private static boolean refreshes(String name, StateTtlConfig ttl, Modes modes) {
-        ValueStateDescriptor<Long> state = new ValueStateDescriptor<>(name, Types.LONG);
+    private static boolean refreshes(StateTtlConfig ttl) {
+        ValueStateDescriptor<Long> state = new ValueStateDescriptor<>("state", Types.LONG);
         state.enableTimeToLive(ttl);
-        return state.toProto(modes).getTtlRefreshOnRead();
+        return state.toProto().getTtlRefreshOnRead();
     }
 
     @Test
@@ -107,31 +107,25 @@ class FlinkApiTest {
         StateTtlConfig.Builder builder = StateTtlConfig.newBuilder(Jobs.TEN);
         StateTtlConfig before = builder.build();
         builder.setUpdateType(StateTtlConfig.UpdateType.OnReadAndWrite);
-        for (Modes modes : List.of(DEFAULT, FLINK)) {
-            assertTrue(refreshes("by-builder", builder.build(), modes));
-            assertFalse(refreshes("by-builder", before, modes));
-        }
-        Warned.notOf("by-builder");
+        assertTrue(refreshes(builder.build()));
+        assertFalse(refreshes(before));
     }
 
     @Test
-    void aTimeToLiveThatIsItsOwnBuilderReturnsCopiesAndWarns() {
-        StateTtlConfig builder = StateTtlConfig.newBuilder(Jobs.TEN);
+    void aTimeToLiveThatIsItsOwnBuilderChangesItself() {
+        var builder = StateTtlConfig.newBuilder(Jobs.TEN);
         builder.setUpdateType(StateTtlConfig.UpdateType.OnReadAndWrite);
-        assertTrue(refreshes("by-config", builder.build(), FLINK));
-        assertFalse(refreshes("by-config", builder.build(), DEFAULT));
-        Warned.of("the state by-config lacks a setting");
+        assertTrue(refreshes(builder.build()));
     }
 
     @Test
-    void aKeySchemaThatIsSetInAStatementCountsOrIsReported() throws IOException {
+    void aKeySchemaThatIsSetInAStatementCounts() throws IOException {
         var builder = KafkaRecordSerializationSchema.<String>builder().setTopic("keyed")
                 .setValueSerializationSchema(new SimpleStringSchema());
         builder.setKeySerializationSchema(new SimpleStringSchema());
         KafkaSink<String> sink = KafkaSink.<String>builder().setRecordSerializer(builder.build()).build();
         assertArrayEquals(new byte[] {'a'}, sink.in(FLINK).getRecordSerializer().serialize("a", null, null).key());
-        assertNull(sink.in(DEFAULT).getRecordSerializer().serialize("a", null, null).key());
-        Warned.of("the topic keyed lacks a setting");
+        assertArrayEquals(new byte[] {'a'}, sink.in(DEFAULT).getRecordSerializer().serialize("a", null, null).key());
     }
 
     @Test
@@ -160,9 +154,20 @@ class FlinkApiTest {
     }
 
     @Test
-    void aSecondWatermarkStrategyReplacesTheFirstByDefaultAndWarns() throws Exception {
-        assertEquals(List.of("in 0"), sourcesOfTwoStrategies());
-        Warned.of("two watermark strategies");
+    void aSecondWatermarkStrategyIsRefusedByDefault() {
+        String refusal = assertThrows(IllegalStateException.class, this::sourcesOfTwoStrategies).getMessage();
+        assertTrue(refusal.contains("two watermark strategies"), refusal);
+    }
+
+    @Test
+    void anAssignerReplacesTheStrategyOfItsSourceOnlyIfNoBranchNeedsThat() throws Exception {
+        Source<String, ?, ?> source = new KafkaSource<>("in", new SimpleStringSchema(), new Properties());
+        DataStream<String> values = env.fromSource(source, WatermarkStrategy.forBoundedOutOfOrderness(Duration.ofMinutes(1)), "in");
+        values.assignTimestampsAndWatermarks(WatermarkStrategy.<String>forMonotonousTimestamps().withTimestampAssigner((v, at) -> 1))
+                .print();
+        assertEquals(1, env.graph.compile().stream().filter(Step::hasKafkaSource).count());
+        values.print();
+        assertThrows(IllegalStateException.class, env.graph::compile);
     }
 
     @Test

@@ -208,12 +208,10 @@ abstract class FlinkJobs extends ValueJobs {
     }
 
     @Test
-    void differsKeysAreEqualByTheirFields() throws Exception {
-        List<?> counts = test.output(env.enableFlinkSemantics().fromData(new User(1, "Ann"), new User(1, "Anne")).keyBy(user -> user)
-                .map(new Count<>()));
-        run();
-        has(counts, "1", "1");
-        Warned.of(User.class.getName(), "the field name");
+    void differsEqualKeysWithOtherFieldsFail() {
+        test.output(env.enableFlinkSemantics().fromData(new User(1, "Ann"), new User(1, "Anne")).keyBy(user -> user).map(new Count<>()));
+        String message = assertThrows(Exception.class, this::run).getMessage();
+        assertTrue(message.contains("equal by equals, but differ in the field name"), message);
     }
 
     @Test

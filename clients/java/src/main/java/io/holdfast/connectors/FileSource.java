@@ -9,7 +9,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 
 /**
- * Reads a file, all files below a directory, or the files that match a pattern, each of them once. The nodes do the reading, so
+ * Reads a file, all files below a directory, or the files that match a pattern, each row once. The nodes do the reading, so
  * the files must be below {@code connector.allowed-roots}. A path without a scheme is relative to the program's working
  * directory. Methods change the source and return it; docs/guides/files.md has the rules.
  */

@@ -7,7 +7,7 @@ import java.util.Objects;
 /**
  * The result of one read of a {@link CursorSource}.
  *
- * @param cursor where to continue, in at most 2 KiB. If it is null or empty, the cursor stays where it was
+ * @param cursor where to continue, in at most 2 KiB. Only an empty or last page may leave it null, empty or unchanged
  * @param end whether the split has ended, and is never read again
  * @param pause the minimum time until the next read. Zero means no pause, or one second after an empty page
  */

@@ -15,7 +15,8 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
 
     /**
      * Builds records for one topic from a schema for values and an optional schema for keys. This class is its own builder, and
-     * the setters return copies. In a job with Flink's semantics, a setter takes effect even if its result is discarded.
+     * the setters return copies. A setter whose result is discarded still supplies a missing setting. In a job with Flink's
+     * semantics, it also replaces one.
      *
      * @param calls not part of the API; the settings that result if every setter call takes effect
      */
@@ -45,7 +46,7 @@ public interface KafkaRecordSerializationSchema<T> extends Function {
             Builder<T> all = asInFlink();
             Objects.requireNonNull(all.topic, "setTopic was not called");
             Objects.requireNonNull(all.values, "setValueSerializationSchema was not called");
-            return topic == null || values == null ? all : new Builder<>(topic, keys, values, all.calls);
+            return topic == null || values == null ? all : new Builder<>(topic, keys != null ? keys : all.keys, values, all.calls);
         }
 
         @SuppressWarnings("unchecked")

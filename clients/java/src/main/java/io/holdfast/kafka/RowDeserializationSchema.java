@@ -3,7 +3,6 @@ package io.holdfast.kafka;
 import io.holdfast.connectors.Change;
 import io.holdfast.runtime.ChangeRows;
 import io.holdfast.runtime.Rows;
-import io.holdfast.runtime.Warnings;
 import io.holdfast.types.TypeHint;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
@@ -35,7 +34,7 @@ public final class RowDeserializationSchema<T> implements DeserializationSchema<
 
     @Override
     public T deserialize(byte[] row) throws IOException {
-        return ChangeRows.isChange(type) ? rows.decode(row) : Warnings.unlessTombstone(rows.decode(row));
+        return rows.decode(row);
     }
 
     @Override

@@ -8,6 +8,8 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.ObjectReader;
 import io.holdfast.connectors.Change;
+import io.holdfast.functions.Collector;
+import io.holdfast.functions.FilterFunction;
 import io.holdfast.functions.KeySelector;
 import io.holdfast.types.TypeInformation;
 import java.io.IOException;
@@ -39,6 +41,24 @@ public final class ChangeRows {
     /** Returns the type of the changes of rows of the given class. */
     public static Type typeOf(Class<?> row) {
         return MAPPER.getTypeFactory().constructParametricType(Change.class, row);
+    }
+
+    /** Reports whether a value updates or deletes a row of its stream's only table. */
+    public static boolean replacesRow(Object value) {
+        return value instanceof Change<?> change && (change.op() == Change.Op.UPDATE || change.op() == Change.Op.DELETE)
+                && !change.key().containsKey("_table");
+    }
+
+    /** Emits the change that keeps only the matching rows downstream, if there is one. The value must replace a row. */
+    @SuppressWarnings("unchecked")
+    public static <T> void filter(FilterFunction<T> matches, T value, Collector<T> out) throws Exception {
+        Change<?> c = (Change<?>) value;
+        if (c.op() == Change.Op.DELETE || matches.filter(value)) {
+            out.collect(value);
+        } else if (!matches.filter((T) new Change<>(Change.Op.CREATE, c.key(), null, c.after(), c.time(), c.absent()))) {
+            Object former = c.before() != null ? c.before() : c.after();
+            out.collect((T) new Change<>(Change.Op.DELETE, c.key(), former, null, c.time(), c.absent()));
+        }
     }
 
     Change<Object> read(String json) throws IOException {

@@ -1,6 +1,7 @@
 package io.holdfast.runtime;
 
 import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.BiFunction;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -17,6 +18,7 @@ final class FieldNames {
     private static final int LONGEST = 100;
     private static final int MOST_OTHERS = 64;
     private static final int MOST_SHOWN = 8;
+    private static final int MOST_SPELLINGS = 1024;
 
     private final String type;
     /** The field of each exact name or alias. Names that the class ignores on purpose stand for themselves. */
@@ -26,6 +28,9 @@ final class FieldNames {
     private final Set<String> missing = new LinkedHashSet<>();
     /** The names that no field takes. */
     private final List<String> others = new ArrayList<>();
+    /** The other spellings that have filled their field, and those that have occurred beside it with another value. */
+    private final Set<String> filling = ConcurrentHashMap.newKeySet();
+    private final Set<String> differing = ConcurrentHashMap.newKeySet();
 
     FieldNames(String type) {
         this.type = type;
@@ -57,6 +62,30 @@ final class FieldNames {
     String fieldOf(String name) {
         String field = exact.get(name);
         return field != null ? field : folded.get(fold(name));
+    }
+
+    /** Reports whether a member fills its field under another name. It does not once the two have turned out to be different fields. */
+    boolean fills(String name, String field, Map<String, String> members) throws Rows.MismatchException {
+        String ofField = members.get(field);
+        if (exact.containsKey(name)) {
+            return ofField == null;
+        } else if (ofField == null && !differing.contains(name)) {
+            remember(filling, name);
+            return true;
+        } else if (ofField != null && !ofField.equals(members.get(name))) {
+            remember(differing, name);
+            if (filling.contains(name)) {
+                throw new Rows.MismatchException(String.format("earlier records have filled %s from %.100s, which has turned out to be "
+                        + "another field; declare %2$.100s as well, so that each name fills only its own field", field, name), null);
+            }
+        }
+        return false;
+    }
+
+    private static void remember(Set<String> names, String name) {
+        if (!names.contains(name) && names.size() < MOST_SPELLINGS) {
+            names.add(name);
+        }
     }
 
     boolean lacksFields() {

@@ -12,8 +12,10 @@ import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
 import java.lang.reflect.Method;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.ArrayBlockingQueue;
 import java.util.concurrent.BlockingQueue;
 import java.util.function.Supplier;
@@ -80,6 +82,7 @@ public final class Graph {
         }
         modes = settings.get();
         timing.prune(nodes);
+        timing.checkBranches();
         nameQueries();
         for (Node node : nodes) {
             if (node.function != null) {
@@ -128,6 +131,28 @@ public final class Graph {
     private static Step stepOf(Node head) {
         boolean prints = head.function instanceof Printer && head.step.getName().isEmpty();
         return prints ? head.step.clone().setName("Sink: Print").build() : head.step.build(); // the nodes know this name (T10)
+    }
+
+    /**
+     * Reports whether the values of a node become rows that are kept by key: in the table of a join, in a sink with a key, or in a
+     * keyed input of a query. Only functions without keys may be in between.
+     */
+    boolean feedsRows(Node from) {
+        Set<Node> reached = new HashSet<>(List.of(from));
+        for (Node node : nodes) {
+            for (int i = 0; i < node.arguments.size(); i++) {
+                if (node.arguments.get(i).edges().stream().noneMatch(edge -> reached.contains(edge.from()))) {
+                    continue;
+                }
+                if (node.keepsRows(i)) {
+                    return true;
+                }
+                if (node.function != null && node.keyType() == null && node.kind != FunctionKind.FUNCTION_KIND_EVENTS) {
+                    reached.add(node);
+                }
+            }
+        }
+        return false;
     }
 
     Node head(int step) {
@@ -192,7 +217,7 @@ public final class Graph {
     /** Returns the kinds of the functions that a node's output has passed in the node's step. */
     private static List<FunctionKind> kindsUpTo(Node node) {
         List<FunctionKind> kinds = node == node.head ? new ArrayList<>() : kindsUpTo(node.input().from());
-        if (node.kind != null && !kinds.contains(node.kind)) {
+        if (node.kind != null) {
             kinds.add(node.kind);
         }
         return kinds;

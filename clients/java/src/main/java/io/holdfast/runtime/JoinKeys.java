@@ -4,7 +4,7 @@ import com.google.protobuf.ByteString;
 import java.lang.reflect.Field;
 import java.math.BigDecimal;
 import java.util.*;
-import java.util.concurrent.atomic.AtomicReference;
+import java.util.concurrent.ConcurrentHashMap;
 
 /** The rules for the keys of one join. As in SQL, a key that is null or has a null part matches nothing. */
 public final class JoinKeys {
@@ -15,8 +15,34 @@ public final class JoinKeys {
     /** One input of a join. An outer side emits its values that have no partner. In a table, a null value is a delete. */
     public record Side(JoinKeys keys, boolean outer, boolean table) {}
 
-    /** The forms of the numbers in the first key that the process has seen. */
-    private final AtomicReference<List<String>> firstNumbers = new AtomicReference<>();
+    /**
+     * What one part of the keys has held. {@code scale} is the lowest number of digits after the point, and {@code padded} the
+     * highest among the numbers whose last such digit is 0.
+     */
+    private record Numbers(Class<?> type, int scale, int padded) {
+        static Numbers of(Number number) {
+            if (number instanceof BigDecimal decimal) {
+                boolean isPadded = decimal.scale() > Math.max(0, decimal.stripTrailingZeros().scale());
+                return new Numbers(BigDecimal.class, decimal.scale(), isPadded ? decimal.scale() : Integer.MIN_VALUE);
+            } else if (number instanceof Double || number instanceof Float) {
+                return new Numbers(number.getClass(), 1, number.doubleValue() % 1 == 0 ? 1 : Integer.MIN_VALUE);
+            }
+            return new Numbers(number.getClass(), 0, Integer.MIN_VALUE);
+        }
+
+        Numbers and(Numbers next, boolean tagged) {
+            Numbers both = new Numbers(type, Math.min(scale, next.scale), Math.max(padded, next.padded));
+            if (tagged && type != next.type || both.padded > both.scale) {
+                throw new IllegalArgumentException("the keys of a join have " + (type == next.type ? "decimals with different scales"
+                        : "numbers of the types " + type.getSimpleName() + " and " + next.type.getSimpleName())
+                        + " in the same part, which would not match even if they are equal. Give them one form in the key selectors");
+            }
+            return both;
+        }
+    }
+
+    /** The numbers in the keys that the process has seen, by their position among the parts of a key. */
+    private final Map<Integer, Numbers> seen = new ConcurrentHashMap<>();
 
     /** Reports whether an encoded key can have partners. */
     static boolean canMatch(ByteString key) {
@@ -29,25 +55,20 @@ public final class JoinKeys {
     }
 
     /**
-     * Warns if the numbers in a key have another form than those in the first key, because equal numbers then have different
-     * bytes. {@code tagged} says that the encoding includes the class of each number.
+     * Refuses a key with a number that could equal one in an earlier key, and yet have other bytes. {@code tagged} says that the
+     * encoding includes the class of each number.
      */
-    void compareNumbers(Object key, boolean tagged) throws IllegalAccessException {
-        List<String> numbers = leaves(key).stream().filter(Number.class::isInstance).map(number -> formOf(number, tagged)).toList();
-        List<String> first = firstNumbers.compareAndExchange(null, numbers);
-        if (first != null && first.size() == numbers.size() && !first.equals(numbers)) {
-            Warnings.once("the keys of a join have numbers of the types " + first + " and " + numbers + ", which never match, "
-                    + "even if they are equal. Convert them to one type in the key selectors");
+    void checkNumbers(Object key, boolean tagged) throws IllegalAccessException {
+        List<Object> leaves = leaves(key);
+        for (int i = 0; i < leaves.size(); i++) {
+            if (leaves.get(i) instanceof Number number) {
+                Numbers now = Numbers.of(number);
+                Numbers before = seen.get(i);
+                if (before == null || !before.and(now, tagged).equals(before)) {
+                    seen.merge(i, now, (earlier, next) -> earlier.and(next, tagged));
+                }
+            }
         }
-    }
-
-    private static String formOf(Object number, boolean tagged) {
-        if (number instanceof BigDecimal decimal) {
-            return "BigDecimal with the scale " + decimal.scale();
-        } else if (tagged) {
-            return number.getClass().getSimpleName();
-        }
-        return number instanceof Double || number instanceof Float ? "fraction" : "integer";
     }
 
     /** Returns the parts of a key that have no parts themselves. */

@@ -6,7 +6,7 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Detects keys that are equal by {@code equals} but have different bytes, and so count as two keys. It compares each key with
+ * Refuses a key that equals an earlier one but has different bytes, and so would have other state. It compares each key with
  * recently seen keys.
  */
 final class KeyWatch {
@@ -15,10 +15,9 @@ final class KeyWatch {
     private record Seen(Object key, byte[] bytes) {}
 
     private final Map<Object, Seen> recent = new HashMap<>();
-    private boolean reported;
 
     void see(Object key, byte[] bytes) throws ReflectiveOperationException {
-        if (key instanceof String || key instanceof Number || key instanceof byte[] || reported) {
+        if (key instanceof String || key instanceof Number || key instanceof byte[]) {
             return;
         }
         Seen seen = recent.get(key);
@@ -29,9 +28,9 @@ final class KeyWatch {
             Object kept = Values.copy(key);
             recent.put(kept, new Seen(kept, bytes));
         } else if (!Arrays.equals(seen.bytes, bytes)) {
-            reported = true;
-            Warnings.once("two keys of " + key.getClass().getName() + " are equal by equals, but differ in " + difference(seen.key, key)
-                    + ", and so count as two keys. Key the stream by only those fields that equals compares, and by no sets or maps");
+            throw new IllegalArgumentException("two keys of " + key.getClass().getName() + " are equal by equals, but differ in "
+                    + difference(seen.key, key) + ", and so would not share their state. Key the stream by only those fields that "
+                    + "equals compares, and by no sets or maps");
         }
     }
 

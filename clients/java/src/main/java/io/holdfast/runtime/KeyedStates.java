@@ -43,7 +43,7 @@ final class KeyedStates implements RuntimeContext {
     }
 
     private io.holdfast.simple.v1.State declaration(StateDescriptor<?> descriptor) {
-        return descriptor.toProto(task.node.graph.modes);
+        return descriptor.toProto();
     }
 
     void begin(Call call) {

@@ -3,6 +3,7 @@ package io.holdfast.runtime;
 import io.holdfast.connectors.CommittedSink;
 import io.holdfast.functions.*;
 import io.holdfast.simple.v1.FunctionKind;
+import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.simple.v1.Partitioning;
 import io.holdfast.simple.v1.Step;
 import io.holdfast.types.TypeInformation;
@@ -96,7 +97,7 @@ public final class Node {
     public boolean onlyReads;
     /** Set if the function decodes its output from bytes, and does not keep the output. The next function then needs no copy. */
     public boolean handsOver;
-    /** The kind of the program's function, for warnings about changes. It is null for other nodes. */
+    /** The kind of the program's function, for the checks of changes. It is null for other nodes. */
     public FunctionKind kind;
     /** The node that the program created. That is this node, unless this is a copy for another watermark strategy. */
     Node original = this;
@@ -203,6 +204,21 @@ public final class Node {
     /** Returns the only edge that leads here, or null if there are none or several. */
     public Edge input() {
         return arguments.size() == 1 && arguments.get(0).edges.size() == 1 ? arguments.get(0).edges.get(0) : null;
+    }
+
+    /** Reports whether all values of the node have passed {@code asEvents}. The right side of a join does not count. */
+    public boolean emitsEvents() {
+        List<Edge> causes = arguments.stream().limit(step.hasJoin() ? 1 : arguments.size()).flatMap(in -> in.edges.stream()).toList();
+        return kind == FunctionKind.FUNCTION_KIND_EVENTS || !causes.isEmpty() && !step.getBuiltIn().getName().equals("sql")
+                && causes.stream().allMatch(edge -> edge.from.emitsEvents());
+    }
+
+    /** Reports whether the step keeps the values of an argument as rows, by their keys. */
+    boolean keepsRows(int argument) {
+        JoinKind join = step.getJoin().getKind();
+        return step.hasJoin() && argument == 1 && (join == JoinKind.JOIN_KIND_TABLE || join == JoinKind.JOIN_KIND_TABLE_AS_OF)
+                || !step.getConnectorSink().getPropertiesOrDefault("key", "").isEmpty()
+                || !step.getBuiltIn().getPropertiesOrDefault("key", "").isEmpty();
     }
 
     /** Reports whether the step passes the values of its input on to the program without looking into them. */

@@ -2,6 +2,7 @@ package io.holdfast.runtime;
 
 import com.google.protobuf.ByteString;
 import io.holdfast.functions.*;
+import io.holdfast.simple.v1.Call;
 import io.holdfast.simple.v1.StateKind;
 import io.holdfast.state.*;
 import io.holdfast.types.TypeInformation;
@@ -22,9 +23,32 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
     private final Task task;
     private final Map<Integer, Held> states = new HashMap<>();
     private final Map<StateDescriptor<?>, Held> known = new java.util.WeakHashMap<>();
+    /** For each call of the latest round, the actions that revert its changes, newest first. */
+    private final Deque<Deque<Runnable>> reverts = new ArrayDeque<>();
+    private long round;
 
     OperatorStates(Task task) {
         this.task = task;
+    }
+
+    /** Reverts the changes that the node has undone, and begins to note those of a call (rule S12). */
+    void begin(Call call) {
+        for (int i = 0; i < call.getUndoneCalls() && !reverts.isEmpty(); i++) {
+            reverts.pop().forEach(Runnable::run);
+        }
+        if (call.getRound() != round) {
+            reverts.clear();
+            round = call.getRound();
+        }
+        if (round != 0 && task.declared.getOperatorStatesCount() > 0) {
+            reverts.push(new ArrayDeque<>());
+        }
+    }
+
+    private void note(Runnable revert) {
+        if (!reverts.isEmpty()) {
+            reverts.peek().push(revert);
+        }
     }
 
     List<ByteString> snapshot(Object function, long checkpointId) throws Exception {
@@ -60,7 +84,7 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
 
     private <T> ListState<T> list(ListStateDescriptor<T> descriptor, StateKind kind) {
         TypeInformation<List<T>> type = descriptor.getType().asExact().asList();
-        return state(descriptor, kind, stored -> new HeldList<>(type, type.decode(stored)));
+        return state(descriptor, kind, stored -> new HeldList<>(this, type, type.decode(stored)));
     }
 
     @Override
@@ -81,7 +105,7 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
                 K key = descriptor.getKeyType().asExact().decode(parts.next());
                 map.put(key, descriptor.getType().asExact().decode(parts.next()));
             }
-            return new HeldMap<>(descriptor, map);
+            return new HeldMap<>(this, descriptor, map);
         });
     }
 
@@ -100,14 +124,21 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
         return task.keyedStates;
     }
 
-    private record HeldList<T>(TypeInformation<List<T>> type, List<T> get) implements ListState<T>, Held {
+    private record HeldList<T>(OperatorStates owner, TypeInformation<List<T>> type, List<T> get) implements ListState<T>, Held {
         @Override
         public void add(T value) {
             get.add(Objects.requireNonNull(value, "a list state cannot hold null"));
+            owner.note(() -> {
+                if (!get.isEmpty() && get.get(get.size() - 1) == value) { // an iterator may have removed it
+                    get.remove(get.size() - 1);
+                }
+            });
         }
 
         @Override
         public void clear() {
+            List<T> before = new ArrayList<>(get);
+            owner.note(() -> get.addAll(0, before));
             get.clear();
         }
 
@@ -117,7 +148,8 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
         }
     }
 
-    private record HeldMap<K, V>(MapStateDescriptor<K, V> descriptor, Map<K, V> map) implements BroadcastState<K, V>, Held {
+    private record HeldMap<K, V>(OperatorStates owner, MapStateDescriptor<K, V> descriptor, Map<K, V> map)
+            implements BroadcastState<K, V>, Held {
         @Override
         public V get(K key) {
             return map.get(key);
@@ -125,12 +157,17 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
 
         @Override
         public void put(K key, V value) {
-            map.put(Objects.requireNonNull(key, "key"), Objects.requireNonNull(value, "a map state cannot hold null: use remove"));
+            Objects.requireNonNull(value, "a map state cannot hold null: use remove");
+            changed(key, map.put(Objects.requireNonNull(key, "key"), value));
         }
 
         @Override
         public void remove(K key) {
-            map.remove(key);
+            changed(key, map.remove(key));
+        }
+
+        private void changed(K key, V before) {
+            owner.note(() -> map.compute(key, (same, now) -> before));
         }
 
         @Override
@@ -140,6 +177,8 @@ final class OperatorStates implements OperatorStateStore, FunctionInitialization
 
         @Override
         public void clear() {
+            Map<K, V> before = new LinkedHashMap<>(map);
+            owner.note(() -> map.putAll(before));
             map.clear();
         }
 

@@ -46,7 +46,6 @@ final class Port {
      */
     private int unchanged;
     private boolean ownTimestamps;
-    private boolean numbersCompared;
 
     @SuppressWarnings("unchecked")
     Port(Task task, Node.Link link) throws Exception {
@@ -159,9 +158,8 @@ final class Port {
         if (key == null || JoinKeys.hasNull(key) && !task.stages.get(0).modes().flink()) {
             return JoinKeys.NULL;
         }
-        if (!numbersCompared) {
-            numbersCompared = true;
-            side.keys().compareNumbers(key, keyType.name().equals("bytes"));
+        if (!(key instanceof String) && !keyType.name().equals("int64")) {
+            side.keys().checkNumbers(key, keyType.name().equals("bytes"));
         }
         return encodeKey(key);
     }

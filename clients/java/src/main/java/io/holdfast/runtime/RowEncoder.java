@@ -51,11 +51,28 @@ public final class RowEncoder {
             out.collect(new ProducerRecord<>(null, formerKey, null));
             return;
         }
+        if (formerKey == null && change.op() == Change.Op.UPDATE && !change.key().isEmpty() && !change.key().keySet().containsAll(key)) {
+            checkLogged(change, row);
+        }
         byte[] newKey = formerKey == null ? null : keyIn(row);
         if (newKey != null && !Arrays.equals(formerKey, newKey)) {
             out.collect(new ProducerRecord<>(null, formerKey, null));
         }
         out.collect(new ProducerRecord<>(null, CHANGE_MARK, row));
+    }
+
+    /**
+     * Fails an update without a former row, if it may have moved its row to another key of the sink. If the row does not have the
+     * update's own key, the program has converted that key.
+     */
+    private void checkLogged(Change<?> update, byte[] row) throws IOException {
+        List<String> own = update.key().keySet().stream().map(FieldNames::fold).toList();
+        Optional<String> lacking = key.stream().filter(name -> !own.contains(FieldNames.fold(name))).findFirst();
+        if (lacking.isPresent() && Rows.split(row).keySet().stream().map(FieldNames::fold).toList().containsAll(own)) {
+            throw new IOException("the update has no former value for the column " + lacking.get() + " of the sink's key, so it could "
+                    + "leave the old row behind; use the source table's key, "
+                    + "or give that table REPLICA IDENTITY FULL and start from scratch");
+        }
     }
 
     /**

@@ -2,6 +2,7 @@ package io.holdfast.runtime;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonProcessingException;
@@ -11,11 +12,13 @@ import com.fasterxml.jackson.core.json.JsonReadFeature;
 import com.fasterxml.jackson.databind.*;
 import com.fasterxml.jackson.databind.introspect.AnnotatedMember;
 import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
+import com.fasterxml.jackson.databind.node.MissingNode;
 import io.holdfast.types.Tuple;
 import io.holdfast.types.TypeInformation;
 import java.io.CharConversionException;
 import java.io.IOException;
 import java.lang.invoke.MethodType;
+import java.lang.reflect.Field;
 import java.math.BigDecimal;
 import java.math.BigInteger;
 import java.nio.ByteBuffer;
@@ -40,6 +43,8 @@ public final class RowShape {
         Part element;
         FieldNames names;
         final Map<String, Part> fields = new HashMap<>();
+        /** The fields that are needed numbers, or may contain some. */
+        final Map<String, Field> needed = new LinkedHashMap<>();
         boolean holdsNoText;
         boolean isInteger;
     }
@@ -95,11 +100,83 @@ public final class RowShape {
             part.names.addField(name);
             spellings.add(name);
             part.fields.put(name, annotations.findDeserializer(member) == null ? partOf(property.getPrimaryType()) : ANY);
+            Shape.of(type.getRawClass()).fields.stream().filter(field -> field.getName().equals(property.getInternalName())).findFirst()
+                    .filter(field -> isNeeded(field, part.fields.get(name))).ifPresent(field -> part.needed.put(name, field));
             for (PropertyName alias : Objects.requireNonNullElse(annotations.findPropertyAliases(member), List.<PropertyName>of())) {
                 part.names.addAlias(alias.getSimpleName(), name);
             }
         }
         annotations.findPropertyIgnoralByName(config, bean.getClassInfo()).getIgnored().forEach(name -> part.names.addAlias(name, name));
+    }
+
+    private static boolean isNeeded(Field field, Part part) {
+        Class<?> type = field.getType();
+        JsonInclude included = field.getAnnotation(JsonInclude.class);
+        boolean isNumber = type.isPrimitive() && type != boolean.class && type != char.class;
+        return (included == null || included.value() != JsonInclude.Include.NON_DEFAULT) && part != ANY
+                && (isNumber || part.names != null || part.element != null && (part.element.names != null || part.element.element != null));
+    }
+
+    /** Like {@link #read}, but also refuses a row that lacks a primitive number, unless the class gives that a value of its own. */
+    public <T> T readWhole(byte[] data, int at, int length, TypeInformation.Decoder<T> decoder) throws IOException {
+        return read(data, at, length, (row, start, size) -> checked(decoder.decode(row, start, size), row, start, size));
+    }
+
+    /** Returns a value that was read from a row with exact names, unless one of its numbers is 0 only because the row lacks it. */
+    public <T> T checked(T value, byte[] row, int at, int length) throws IOException {
+        if (findZero(root, value, MissingNode.getInstance()) != null) {
+            String name = findZero(root, value, Rows.MAPPER.readTree(row, at, length));
+            if (name != null) {
+                throw new Rows.MismatchException("the field " + name + " is absent, but has a primitive type; check its name, or give it "
+                        + "a boxed type, or @JsonInclude(NON_DEFAULT) to read 0", null);
+            }
+        }
+        return value;
+    }
+
+    /** Returns the path of a needed number that is 0 in a value and absent from its JSON, or null. */
+    private static String findZero(Part part, Object value, JsonNode json) {
+        if (value instanceof Optional<?> optional) {
+            return findZero(part, optional.orElse(null), json);
+        } else if (part.element != null) {
+            return findZeroInElements(part.element, value, json);
+        }
+        for (Map.Entry<String, Field> field : part.needed.entrySet()) {
+            Object content = value == null ? null : contentOf(field.getValue(), value);
+            String name = field.getKey();
+            if (content instanceof Number number) {
+                if (number.doubleValue() == 0 && !json.has(name)) {
+                    return name;
+                }
+            } else if (content != null && (json.isMissingNode() || json.has(name))) {
+                String inner = findZero(part.fields.get(name), content, json.path(name));
+                if (inner != null) {
+                    return name + "." + inner;
+                }
+            }
+        }
+        return null;
+    }
+
+    private static Object contentOf(Field field, Object value) {
+        try {
+            return field.get(value);
+        } catch (IllegalAccessException e) {
+            return null; // Jackson could not have set it either
+        }
+    }
+
+    private static String findZeroInElements(Part element, Object all, JsonNode json) {
+        Collection<?> values = all instanceof LinkedHashMap<?, ?> map ? map.values()
+                : all instanceof Object[] array ? Arrays.asList(array) : all instanceof List<?> list ? list : List.of();
+        Iterator<JsonNode> given = json.elements();
+        for (Object value : values) {
+            String name = findZero(element, value, given.hasNext() ? given.next() : MissingNode.getInstance());
+            if (name != null) {
+                return name;
+            }
+        }
+        return null;
     }
 
     private boolean lacksFields() {
@@ -219,7 +296,7 @@ public final class RowShape {
         for (Map.Entry<String, String> member : members.entrySet()) {
             String name = member.getKey();
             String field = names.fieldOf(name);
-            if (field == null || members.containsKey(field)) {
+            if (field == null || !names.fills(name, field, members)) {
                 named.put(name, member.getValue());
             } else if (named.put(field, member.getValue()) != null) {
                 throw new Rows.MismatchException("two columns differ only in how the name " + field + " is spelled", null);

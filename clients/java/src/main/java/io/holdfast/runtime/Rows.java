@@ -103,7 +103,8 @@ public final class Rows {
         }
         ObjectReader reader = MAPPER.readerFor(MAPPER.constructType(type));
         RowShape shape = new RowShape(reader.getValueType());
-        return TypeInformation.of(Rows::write, (data, at, length) -> read(reader, shape, data, at, length));
+        return TypeInformation.of(Rows::write, (data, at, length) -> shape.readWhole(data, at, length,
+                (row, start, size) -> readExact(reader, row, start, size)));
     }
 
     static <T> T read(ObjectReader reader, RowShape shape, byte[] data, int at, int length) throws IOException {

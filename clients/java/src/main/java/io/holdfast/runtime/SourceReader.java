@@ -63,6 +63,11 @@ final class SourceReader {
         }
         Page<?> page = Objects.requireNonNull(cursorSource().read(poll.getSplit(), poll.getCursor().toStringUtf8(), poll.getLimit()),
                 "read returned null: return a Page, which may be empty");
+        boolean hasMoved = !page.cursor().isEmpty() && !page.cursor().equals(poll.getCursor().toStringUtf8());
+        if (!hasMoved && !page.end() && !page.values().isEmpty()) {
+            throw new Rows.MismatchException("the page has values but no new cursor, so it would be read again for ever; "
+                    + "return the cursor after these values, or Page.last for the last page", null);
+        }
         for (Object value : page.values()) {
             add(encode(value), 0);
         }

@@ -1,6 +1,7 @@
 package io.holdfast.runtime;
 
 import io.holdfast.functions.*;
+import io.holdfast.kafka.DeserializationSchema;
 import io.holdfast.kafka.JsonDeserializationSchema;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
 import io.holdfast.time.SerializableTimestampAssigner;
@@ -32,6 +33,7 @@ public final class Stage<O> implements Collector<O> {
     /** The stage's index among the functions of the task. */
     private final int index;
     private final Set<String> peekNames;
+    private final boolean feedsRows;
 
     @SuppressWarnings("unchecked")
     Stage(Task task, Node node) throws Exception {
@@ -40,6 +42,7 @@ public final class Stage<O> implements Collector<O> {
         probe = task.probe;
         index = probe.add(node);
         peekNames = node.peekNames();
+        feedsRows = node.function instanceof DeserializationSchema<?> && node.graph.feedsRows(node);
         function = Copies.of(node.function);
         first = (Node.Logic<Object, Object, O>) node.logic.get(0);
         second = (Node.Logic<Object, Object, O>) node.logic.get(node.logic.size() - 1);
@@ -115,6 +118,11 @@ public final class Stage<O> implements Collector<O> {
         }
     }
 
+    /** Reports whether the function has declared keyed state. */
+    public boolean hasKeyedState() {
+        return node.keyType() != null && node.step.getFunction().getStatesCount() > 0;
+    }
+
     /** Samples a value if a user is peeking at this function. */
     void sample(Object value) {
         if (probe.peeks != null) {
@@ -129,10 +137,19 @@ public final class Stage<O> implements Collector<O> {
         TypeInformation.Decoder<Original> reader = schema.mapping().isByFields() ? schema.getProducedType().originals() : null;
         Original original = reader == null ? null : batch.values.read(batch.index, reader);
         if (original == null) {
-            return Warnings.unlessTombstone(schema.deserialize(batch.values.get(batch.index, Types.BYTES)));
+            return schema.deserialize(batch.values.get(batch.index, Types.BYTES));
         }
         batch.original = task.open.getSourceValues() ? original : null;
         return (T) original.value();
+    }
+
+    /** Leaves out the current record, in which a built-in schema has found no value, or fails it if its row would stay. */
+    public void leaveOutTombstone() throws IOException {
+        if (feedsRows) {
+            throw new Rows.MismatchException("the record is a tombstone, so a row that the job keeps by key would stay; turn it into a "
+                    + "delete in a KafkaRecordDeserializationSchema, or call asEvents() after the source to leave tombstones out", null);
+        }
+        Warnings.once("a source leaves out tombstones; to get them, write a KafkaRecordDeserializationSchema");
     }
 
     /** Emits a value with the timestamp that the assigner gives it. */

@@ -163,6 +163,7 @@ final class Task {
         probe.begin(call);
         references.enter(call.getRound());
         keyedStates.begin(call);
+        operatorStates.begin(call);
     }
 
     /** Describes what the current record has thrown. */

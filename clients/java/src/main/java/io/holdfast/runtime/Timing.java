@@ -18,7 +18,12 @@ public final class Timing {
         int readings = 1;
     }
 
+    private static final String TWO_STRATEGIES = "a source has two watermark strategies, and the second would replace the first on "
+            + "all of its branches. Keep one, or call fromSource once for each strategy, or call env.enableFlinkSemantics()";
+
     private final Graph graph;
+    /** The nodes after which an assigner has replaced the strategy of their source. No other branch may leave before it. */
+    private final List<Node> replaced = new ArrayList<>();
     private final Map<Node, Told> sources = new HashMap<>();
     /**
      * The nodes that have been copied for another strategy, or whose table a query follows by itself. Such a node is removed from
@@ -47,8 +52,10 @@ public final class Timing {
             Node copy = copy(node, assigns, "-time-" + ++told.readings);
             return tell(copy, watermarks, assigns, modes);
         } else if (told != null && watermarks != null && told.watermarks != null && !watermarks.equals(told.watermarks)) {
-            Warnings.once("a source has two watermark strategies, and the second replaces the first on all of its branches. "
-                    + "Call env.enableFlinkSemantics() to give each branch its own");
+            if (!assigns) {
+                throw new IllegalStateException(TWO_STRATEGIES);
+            }
+            replaced.add(node);
         }
         told = sources.computeIfAbsent(source, any -> new Told());
         told.assigns |= assigns;
@@ -104,6 +111,17 @@ public final class Timing {
     /** Lets the graph do without these nodes, unless something consumes their output. */
     public void dropIfUnread(List<Node> nodes) {
         copied.addAll(nodes);
+    }
+
+    /** Refuses a branch that has lost its strategy to another branch. */
+    void checkBranches() {
+        for (Node last : replaced) {
+            for (Node node = last; node != null; node = node.input() == null ? null : node.input().from()) {
+                if (node.consumers > 1) {
+                    throw new IllegalStateException(TWO_STRATEGIES);
+                }
+            }
+        }
     }
 
     /** Removes the nodes that have been replaced by copies. */

@@ -26,14 +26,6 @@ public final class Warnings {
         log.warn("{}", text);
     }
 
-    /** Returns the value that a built-in schema has read, and warns if it is null, because the source then skips the record. */
-    public static <T> T unlessTombstone(T value) {
-        if (value == null) {
-            once("a source leaves out tombstones; to get them, write a KafkaRecordDeserializationSchema");
-        }
-        return value;
-    }
-
     /** Returns the texts that were logged so far. */
     public static Set<String> given() {
         return Set.copyOf(GIVEN);

@@ -11,38 +11,31 @@ import java.time.Duration;
  */
 public interface TtlBuilder {
     /**
-     * Builds a {@link StateTtlConfig}, and modifies itself in place, as Flink's builder does. The subclass StateTtlConfig has
-     * methods of the same names that return copies. The methods here take an {@code Enum}, so that the subclass overloads them
-     * instead of overriding them. A variable's declared type then determines which method is called.
+     * Builds a {@link StateTtlConfig}, and modifies itself in place, as Flink's builder does. The methods here take an {@code Enum},
+     * so that the subclass StateTtlConfig overloads them with its own return type.
      */
     class Builder {
-        /**
-         * The settings that result if every call takes effect, even one whose result is not used. Copies of one builder share
-         * these settings.
-         */
-        final State.Builder asInFlink;
         State declaration;
 
         /**
          * Creates a builder with the defaults: writing a value restarts its time to live, and an expired value is never returned.
          */
         public Builder(Duration ttl) {
-            declaration = State.newBuilder().setTtlMs(Durations.positive("a time to live", ttl)).build();
-            asInFlink = declaration.toBuilder();
+            this(State.newBuilder().setTtlMs(Durations.positive("a time to live", ttl)).build());
         }
 
-        Builder(State declaration, State.Builder asInFlink) {
+        Builder(State declaration) {
             this.declaration = declaration;
-            this.asInFlink = asInFlink;
         }
 
         public Builder setUpdateType(Enum<StateTtlConfig.UpdateType> type) {
-            declaration = build(asInFlink).setUpdateType((StateTtlConfig.UpdateType) type).declaration;
+            declaration = declaration.toBuilder().setTtlRefreshOnRead(type == StateTtlConfig.UpdateType.OnReadAndWrite).build();
             return this;
         }
 
         public Builder setStateVisibility(Enum<StateTtlConfig.StateVisibility> visibility) {
-            declaration = build(asInFlink).setStateVisibility((StateTtlConfig.StateVisibility) visibility).declaration;
+            boolean isReturned = visibility != StateTtlConfig.StateVisibility.NeverReturnExpired;
+            declaration = declaration.toBuilder().setTtlReturnExpired(isReturned).build();
             return this;
         }
 
@@ -79,13 +72,7 @@ public interface TtlBuilder {
 
         /** Returns the settings so far. Later calls of this builder do not change the returned settings. */
         public StateTtlConfig build() {
-            synchronized (asInFlink) {
-                return build(asInFlink.clone());
-            }
-        }
-
-        private StateTtlConfig build(State.Builder shared) {
-            return new StateTtlConfig(declaration, shared);
+            return new StateTtlConfig(declaration);
         }
     }
 }

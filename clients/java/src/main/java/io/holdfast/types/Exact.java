@@ -236,8 +236,15 @@ final class Exact {
     }
 
     /** Makes an instance. As with plain JSON, fields may have been added to the class or removed since the value was written. */
-    private static Object ofFields(Class<?> type, Map<String, Object> stored) throws ReflectiveOperationException {
+    private static Object ofFields(Class<?> type, Map<String, Object> stored) throws IOException, ReflectiveOperationException {
         Shape shape = Shape.of(type);
+        Set<String> unread = new HashSet<>(stored.keySet());
+        shape.fields.forEach(field -> unread.remove(storedName(field, nameOf(field, shape.fields), stored)));
+        for (String name : unread) {
+            if (stored.get(name) != null) {
+                Schemas.checkLostField(type, name);
+            }
+        }
         if (type.isRecord()) {
             return shape.construct(shape.fields.stream()
                     .map(field -> fitted(stored.get(storedName(field, field.getName(), stored)), field.getType())).toArray());
@@ -271,7 +278,8 @@ final class Exact {
     }
 
     @SuppressWarnings({"unchecked", "rawtypes"})
-    private static Object ofParts(Class<?> type, List<Object> parts, Map<String, Object> fields) throws ReflectiveOperationException {
+    private static Object ofParts(Class<?> type, List<Object> parts, Map<String, Object> fields)
+            throws IOException, ReflectiveOperationException {
         if (type.isArray()) {
             return parts.toArray((Object[]) Array.newInstance(type.getComponentType(), 0));
         } else if (type == Optional.class) {

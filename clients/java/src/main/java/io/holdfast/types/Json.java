@@ -4,7 +4,11 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import com.fasterxml.jackson.annotation.JsonAutoDetect;
 import com.fasterxml.jackson.annotation.PropertyAccessor;
+import com.fasterxml.jackson.core.JsonParser;
+import com.fasterxml.jackson.core.JsonToken;
 import com.fasterxml.jackson.databind.*;
+import com.fasterxml.jackson.databind.deser.DeserializationProblemHandler;
+import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
 import com.fasterxml.jackson.databind.json.JsonMapper;
 import com.fasterxml.jackson.databind.module.SimpleModule;
 import com.fasterxml.jackson.databind.ser.BeanSerializerModifier;
@@ -66,7 +70,31 @@ final class Json {
         }
     }
 
+    /** Notices a member of stored JSON for which its class has no field. */
+    private static final class LostFields extends DeserializationProblemHandler {
+        @Override
+        public boolean handleUnknownProperty(DeserializationContext context, JsonParser in, JsonDeserializer<?> reader, Object bean,
+                String name) throws IOException {
+            Class<?> type = bean instanceof Class<?> itself ? itself : bean.getClass();
+            if (in != null && in.currentToken() == JsonToken.VALUE_NULL || WRITTEN.get(type).contains(name)) {
+                return false;
+            }
+            Schemas.checkLostField(type, name);
+            return false;
+        }
+    }
+
+    /** The names that each class writes. It may compute some of them, and not read those. */
+    private static final ClassValue<List<String>> WRITTEN = new ClassValue<>() {
+        @Override
+        protected List<String> computeValue(Class<?> type) {
+            return MAPPER.getSerializationConfig().introspect(MAPPER.constructType(type)).findProperties().stream()
+                    .map(BeanPropertyDefinition::getName).toList();
+        }
+    };
+
     private final ObjectReader reader;
+    private final ObjectReader storedReader;
     private final Predicate<Object> plain;
     /** The copier, or null until the first copy. Many types never need one. */
     private volatile Copier copier;
@@ -77,6 +105,7 @@ final class Json {
 
     private Json(JavaType type) {
         reader = MAPPER.readerFor(type);
+        storedReader = reader.withHandler(new LostFields());
         plain = Plain.test(type);
     }
 
@@ -149,7 +178,7 @@ final class Json {
             loss = stillLost;
         }
         if (loss != null) {
-            loss.warn(value, form);
+            loss.report(value, form);
         }
         return json;
     }
@@ -181,7 +210,11 @@ final class Json {
 
     private Object decode(byte[] data, int at, int length) throws IOException {
         boolean marked = length > MARK.length && data[at] == ' ' && Arrays.equals(data, at, at + MARK.length, MARK, 0, MARK.length);
-        return marked ? Exact.decode(data, at + MARK.length, length - MARK.length) : read(data, at, length);
+        if (marked) {
+            return Exact.decode(data, at + MARK.length, length - MARK.length);
+        }
+        Object value = quick().readAll(data, at, length);
+        return value != null ? value : storedReader.readValue(data, at, length);
     }
 
     /**

@@ -55,6 +55,8 @@ final class JsonText {
     Object content;
     /** Set once a member has been skipped. */
     boolean skipped;
+    /** Set once an object has lacked a primitive number that is 0 by default. */
+    boolean lacksNumber;
     private byte[] data;
     private int at;
     private final int end;

@@ -33,10 +33,13 @@ final class Loss extends IOException {
         return this; // most losses only cause a value to be written in the exact form
     }
 
-    void warn(Object value, Form form) {
-        Warnings.once("a " + value.getClass().getName() + " does not arrive as it was sent: " + getMessage() + ". " + (form == Form.PLAIN
-                ? "Keys and values for other programs are plain JSON: make them of fields that JSON can hold"
-                : "Make the field transient, or give the type an encoding with TypeInformation.of(encoder, decoder)"));
+    /** Refuses a value between steps or in state. Plain JSON must keep its bytes, so there the loss only causes a warning. */
+    void report(Object value, Form form) throws IOException {
+        if (form != Form.PLAIN) {
+            throw Tagged.refusal(value, this);
+        }
+        Warnings.once("a " + value.getClass().getName() + " does not arrive as it was sent: " + getMessage()
+                + ". Keys and values for other programs are plain JSON: make them of fields that JSON can hold");
     }
 
     /** Compares the classes and fields of a value and of its decoded copy. Returns null if nothing was lost. */

@@ -122,6 +122,20 @@ final class QuickJson {
         return read(new JsonText(data, at, length));
     }
 
+    /** Like {@link #read}, but also returns null if the text lacks a number, which a source may refuse. */
+    Object readRecord(byte[] data, int at, int length) {
+        JsonText in = new JsonText(data, at, length);
+        Object value = read(in);
+        return in.lacksNumber ? null : value;
+    }
+
+    /** Like {@link #read}, but also returns null if the text has members that the type lacks. */
+    Object readAll(byte[] data, int at, int length) {
+        JsonText in = new JsonText(data, at, length);
+        Object value = read(in);
+        return in.skipped ? null : value;
+    }
+
     /**
      * Reads a value and notes its content, or returns null if Jackson must read it. If the text has members that the type lacks,
      * {@code maySkip} says whether that is right.
@@ -129,7 +143,7 @@ final class QuickJson {
     Original readOriginal(byte[] data, int at, int length, Type javaType, BooleanSupplier maySkip) {
         JsonText in = new JsonText(data, at, length);
         Object value = read(in);
-        if (value == null || in.skipped && !maySkip.getAsBoolean()) {
+        if (value == null || in.lacksNumber || in.skipped && !maySkip.getAsBoolean()) {
             return null;
         }
         return new Parsed(value, length, javaType, codec, in.skipped || length > ORIGINAL_BYTES ? null : in.content);
@@ -258,11 +272,17 @@ final class QuickJson {
         private final Class<?> type;
         private final Member[] members;
         private final FieldArrays fields;
+        /** Has a bit for each primitive number that is 0 by default. */
+        private final long needed;
 
         Bean(Class<?> type, Member[] members, FieldArrays fields) {
             this.type = type;
             this.members = members;
             this.fields = fields;
+            long[] none = new long[members.length];
+            long[] defaults = type.isRecord() ? none : take(make(0, none, new Object[members.length])).numbers;
+            needed = Arrays.stream(members).filter(member -> member.kind != Kind.OTHER && member.kind != Kind.BOOLEAN)
+                    .filter(member -> defaults[member.index] == 0).mapToLong(member -> 1L << member.index).sum();
         }
 
         Object read(JsonText in) {
@@ -292,6 +312,7 @@ final class QuickJson {
                     nested[index] = in.content;
                 }
             }
+            in.lacksNumber |= (seen & needed) != needed;
             Object value = make(seen, numbers, parts);
             for (int i = 0; nested != null && i < nested.length; i++) {
                 parts[i] = nested[i] != null ? nested[i] : parts[i];

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Map.entry;
 
 import com.fasterxml.jackson.annotation.JsonFormat;
+import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonTypeInfo;
 import com.fasterxml.jackson.databind.BeanDescription;
 import com.fasterxml.jackson.databind.JavaType;
@@ -14,6 +15,7 @@ import com.fasterxml.jackson.databind.introspect.AnnotatedMember;
 import com.fasterxml.jackson.databind.introspect.BeanPropertyDefinition;
 import com.fasterxml.jackson.databind.node.ArrayNode;
 import com.fasterxml.jackson.databind.node.ObjectNode;
+import java.io.IOException;
 import java.lang.annotation.Annotation;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.Modifier;
@@ -21,6 +23,7 @@ import java.lang.reflect.Type;
 import java.math.BigDecimal;
 import java.time.*;
 import java.util.*;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Predicate;
 
 /** Describes a JSON type field by field, so that the cluster can compare versions of a state (docs/internals/protocol.md, 5.15). */
@@ -41,6 +44,10 @@ final class Schemas {
     private static final List<Class<? extends Annotation>> OWN_ENCODINGS =
             List.of(JsonSerialize.class, JsonDeserialize.class, JsonTypeInfo.class, JsonFormat.class);
 
+    /** The classes whose fields are in a schema of this program, so that the cluster refuses a version that loses one. */
+    private static final Set<Class<?>> COMPARED = ConcurrentHashMap.newKeySet();
+
+    private final Set<Class<?>> described = new HashSet<>();
     /** The types that are being described, so that a recursive type ends. */
     private final Set<JavaType> enclosing = new HashSet<>();
     private int left = MAX_PARTS;
@@ -61,7 +68,23 @@ final class Schemas {
         }
         String text = schema.toString();
         boolean fits = schemas.left > 0 && text.getBytes(UTF_8).length <= MAX_BYTES;
+        if (fits) {
+            COMPARED.addAll(schemas.described);
+        }
         return fits && !schema.equals(typed("any")) ? text : "";
+    }
+
+    /**
+     * Throws if a stored value has a field that its class has lost, and nobody has accepted that. The cluster compares only
+     * declared classes, and so knows nothing of a subclass, or of a class behind an interface.
+     */
+    static void checkLostField(Class<?> type, String name) throws IOException {
+        JsonIgnoreProperties ignored = type.getAnnotation(JsonIgnoreProperties.class);
+        if (COMPARED.contains(type) || ignored != null && (ignored.ignoreUnknown() || List.of(ignored.value()).contains(name))) {
+            return;
+        }
+        throw new IOException("a stored " + type.getName() + " has the field " + name + ", which the class no longer has. If the field "
+                + "was renamed, give it @JsonAlias(\"" + name + "\"). To drop it, give the class @JsonIgnoreProperties(\"" + name + "\")");
     }
 
     /** Returns the schema of a map state from those of its keys and values, or "" if neither is known or it is too large. */
@@ -119,6 +142,7 @@ final class Schemas {
     }
 
     private ObjectNode tuple(JavaType type) {
+        described.add(type.getRawClass());
         ObjectNode schema = typed("tuple");
         ArrayNode fields = schema.putArray("fields");
         type.getBindings().getTypeParameters().forEach(part -> fields.add(value(part)));
@@ -130,6 +154,7 @@ final class Schemas {
         if (bean.findJsonValueAccessor() != null || hasOwnEncoding(bean.getClassAnnotations()::has)) {
             return typed("any");
         }
+        described.add(type.getRawClass());
         ObjectNode schema = typed("object");
         ArrayNode fields = schema.putArray("fields");
         bean.findProperties().stream().filter(BeanPropertyDefinition::couldSerialize).forEach(property -> fields.add(field(property)));

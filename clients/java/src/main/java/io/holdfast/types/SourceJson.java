@@ -24,7 +24,7 @@ final class SourceJson {
                 }
             }));
 
-    /** Lets a record's primitive be absent, as the field of a POJO may be. */
+    /** Lets a record's primitive be absent, as the field of a POJO may be. {@link RowShape} then refuses an absent number. */
     private static final class ZeroIfAbsent extends DelegatingDeserializer {
         ZeroIfAbsent(JsonDeserializer<?> ofPrimitive) {
             super(ofPrimitive);
@@ -56,8 +56,8 @@ final class SourceJson {
     }
 
     private Object readExact(byte[] data, int at, int length) throws IOException {
-        Object value = quick.read(data, at, length);
-        return value != null ? value : reader.readValue(data, at, length);
+        Object value = quick.readRecord(data, at, length);
+        return value != null ? value : shape.checked(reader.readValue(data, at, length), data, at, length);
     }
 
     /** Reads a value and notes its content, or returns null if {@link #read} must read it. */

@@ -122,7 +122,7 @@ final class Tagged {
 
     static IOException refusal(Object value, Loss loss) {
         return new IOException("a " + value.getClass().getName() + " cannot be sent or stored: " + loss.getMessage()
-                + ". Change the class, or give the type an encoding with TypeInformation.of(encoder, decoder)");
+                + ". Change the class, make the field transient, or give the type an encoding with TypeInformation.of(encoder, decoder)");
     }
 
     /** Makes the encoder of a list, a set or a map. A value with the given tag is read as an instance of {@code read}. */
@@ -133,10 +133,10 @@ final class Tagged {
                 if (!keepsClass && form == Form.EXACT) {
                     return tag(EXACT, Exact.encode(value));
                 } else if (!keepsClass && form == Form.PLAIN) {
-                    new Loss("it comes back as a " + read.getName()).warn(value, form);
+                    new Loss("it comes back as a " + read.getName()).report(value, form);
                 }
             } catch (Loss loss) {
-                loss.warn(value, form);
+                loss.report(value, form);
             }
             return parts(tag, value instanceof Map<?, ?> map
                     ? map.entrySet().stream().flatMap(e -> Stream.of(e.getKey(), e.getValue())).toList() : (Collection<?>) value, form);

@@ -21,16 +21,21 @@ public final class Follow {
     private static <R> DataStream<Change<R>> copy(StreamExecutionEnvironment env, Class<R> type, String to) {
         var source = PostgresSource.changes(URL, "accounts", type).setPassword(PASSWORD);
         DataStream<Change<R>> changes = env.fromSource(source, WatermarkStrategy.noWatermarks(), to).uid(to);
-        changes.sinkTo(PostgresSink.<Change<R>>builder().setUrl(URL).setTable(to).setKey("id").setPassword(PASSWORD).build())
-                .uid("to-" + to);
+        changes.sinkTo(sink(to)).uid("to-" + to);
         return changes;
+    }
+
+    private static <R> PostgresSink<Change<R>> sink(String table) {
+        return PostgresSink.<Change<R>>builder().setUrl(URL).setTable(table).setKey("id").setPassword(PASSWORD).build();
     }
 
     public static void main(String[] args) throws Exception {
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
-        copy(env, Account.class, "typed").filter(change -> change.after() != null && change.after().n() > 0)
+        DataStream<Change<Account>> typed = copy(env, Account.class, "typed");
+        typed.filter(change -> change.after().n() == 0).sinkTo(sink("low")).uid("to-low");
+        typed.asEvents().filter(change -> change.after() != null && change.after().n() > 0)
                 .map(change -> (long) change.after().n()).returns(Types.LONG)
-                .keyBy(n -> n, Types.LONG).reduce(Long::sum).uid("total").print(); // for its warnings
+                .keyBy(n -> n, Types.LONG).reduce(Long::sum).uid("total").print();
         copy(env, Map.class, "untyped");
         env.execute("follow");
     }

@@ -4,6 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.*;
 
 import com.fasterxml.jackson.annotation.JsonAlias;
+import com.fasterxml.jackson.annotation.JsonInclude;
 import com.fasterxml.jackson.annotation.JsonIgnoreProperties;
 import com.fasterxml.jackson.annotation.JsonProperty;
 import com.fasterxml.jackson.databind.JsonNode;
@@ -51,6 +52,18 @@ class ReadingTest {
             }
         }
         return tests;
+    }
+
+    @Test
+    void readersTellFieldsApart() throws IOException {
+        for (JsonNode series : table().get("series")) {
+            for (DeserializationSchema<Sale> schema : List.<DeserializationSchema<Sale>>of(
+                    new JsonDeserializationSchema<>(Sale.class), new RowDeserializationSchema<>(Sale.class))) {
+                for (int i = 0; i < series.get("json").size(); i++) {
+                    check(JSON.valueToTree(Map.of("json", series.get("json").get(i), "gives", series.get("gives").get(i))), schema);
+                }
+            }
+        }
     }
 
     private static void check(JsonNode one, DeserializationSchema<Sale> schema) {
@@ -103,6 +116,29 @@ class ReadingTest {
         assertEquals(new Order(1), type.originals().decode(unknown, 0, unknown.length).value());
         assertNull(type.originals().decode(respelled, 0, respelled.length));
         assertEquals(new Order(3), type.decodeRecord(respelled));
+    }
+
+    static class Basket {
+        @JsonAlias("sum")
+        long cents;
+        int bags = 1;
+        @JsonInclude(JsonInclude.Include.NON_DEFAULT)
+        double tip;
+        boolean paid;
+        List<Basket> inner;
+    }
+
+    @Test
+    void anAbsentNumberFailsUnlessItHasADefault() throws IOException {
+        for (var schema : List.of(new JsonDeserializationSchema<>(Basket.class), new RowDeserializationSchema<>(Basket.class))) {
+            for (String whole : List.of("{'cents':0}", "{'sum':0}", "{'Cents':0,'inner':[{'cents':0}]}")) {
+                assertEquals(1, schema.deserialize(bytes(whole)).bags);
+            }
+            for (String lacking : List.of("{'bags':2}", "{'cents':1,'inner':[{'cents':0},{}]}")) {
+                String refusal = assertThrows(IOException.class, () -> schema.deserialize(bytes(lacking))).getMessage();
+                assertTrue(refusal.contains("cents is absent"), refusal);
+            }
+        }
     }
 
     @Test

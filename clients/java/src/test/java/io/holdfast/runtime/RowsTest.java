@@ -204,5 +204,8 @@ class RowsTest {
         String update = "{'op':'u','before':{'user id':1,'age':%s},'after':{'user id':1,'age':3}}";
         assertEquals(List.of("{'age':2} null", "'change' {'age':3,'user id':1}"), upserted(change(update.formatted(2)), "age"));
         assertEquals(List.of("'change' {'age':3,'user id':1}"), upserted(change(update.formatted("null")), "age"));
+        String unlogged = "{'op':'u','key':{'user id':1},'after':{'user id':1,'age':3}}";
+        assertThrows(IOException.class, () -> upserted(change(unlogged), "age"));
+        assertEquals(1, upserted(change(unlogged), "user_id").size());
     }
 }

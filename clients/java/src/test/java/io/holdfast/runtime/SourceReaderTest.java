@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.*;
 
 import com.google.protobuf.ByteString;
 import io.holdfast.conformance.Numbers;
+import io.holdfast.connectors.CursorSource;
+import io.holdfast.connectors.Page;
 import io.holdfast.simple.v1.*;
 import io.holdfast.types.Types;
 import java.util.*;
@@ -17,7 +19,7 @@ class SourceReaderTest {
     private ByteString cursor = ByteString.EMPTY;
     private Task task;
 
-    private void start(Numbers function) throws Exception {
+    private void start(Object function) throws Exception {
         Node node = graph.source(function, Types.LONG, 0);
         graph.compile();
         task = new Task(node, Open.getDefaultInstance(), new References(), answer::mergeFrom);
@@ -41,6 +43,13 @@ class SourceReaderTest {
     @AfterEach
     void close() throws Exception {
         task.close();
+    }
+
+    @Test
+    void aPageThatWouldRepeatSuspendsTheJob() throws Exception {
+        start((CursorSource<Long>) (split, at, limit) -> Page.of(List.of(1L), at.isEmpty() ? "last" : null));
+        assertEquals(1, poll().size());
+        assertTrue(task.failure(assertThrows(Exception.class, this::poll)).getUnreadable());
     }
 
     @Test

@@ -1,11 +1,13 @@
 package io.holdfast.types;
 
+import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.*;
 
 import com.fasterxml.jackson.annotation.*;
 import com.google.protobuf.StringValue;
 import io.holdfast.Warned;
+import io.holdfast.state.ValueStateDescriptor;
 import java.io.IOException;
 import java.math.BigDecimal;
 import java.math.BigInteger;
@@ -15,6 +17,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.function.Executable;
 
 /** Values keep their classes and contents between steps and in state, or are reported. */
 class ExactTest {
@@ -181,8 +184,8 @@ class ExactTest {
         Connected connected = new Connected();
         connected.port = 7;
         connected.callback = () -> { };
-        assertEquals(7, again(TypeInformation.of(Connected.class), connected).port);
-        Warned.of("the field callback of " + Connected.class.getName(), "transient");
+        String lost = assertThrows(IOException.class, () -> again(TypeInformation.of(Connected.class), connected)).getMessage();
+        assertTrue(lost.contains("the field callback of " + Connected.class.getName()) && lost.contains("transient"), lost);
         String refusal = assertThrows(IOException.class, () -> again(TypeInformation.of(Holder.class),
                 new Holder(new TreeSet<>(Comparator.reverseOrder())))).getMessage();
         assertTrue(refusal.contains("the field content of " + Holder.class.getName() + ": a TreeSet would lose its comparator"), refusal);
@@ -203,8 +206,42 @@ class ExactTest {
         assertEquals(Map.of("name", "a"), Types.POJO(Holder.class).decode(exact).content);
     }
 
+    static class Savings extends Base {
+        long balance;
+    }
+
+    record Paid(long balance) implements Animal {}
+
+    record Aliased(@JsonAlias("cents") long balance) implements Animal {}
+
+    @JsonIgnoreProperties("cents")
+    record Dropped(long balance) implements Animal {}
+
+    /** Reads a value that was stored when its field balance had the name cents. */
+    private static <T> T renamed(TypeInformation<T> type, T value) throws IOException {
+        new ValueStateDescriptor<>("declared", type);
+        String stored = new String(type.asExact().encode(value), ISO_8859_1).replace("\"balance\"", "\"cents\"  ");
+        return type.asExact().decode(stored.getBytes(ISO_8859_1));
+    }
+
+    @Test
+    void aClassThatTheClusterDoesNotCompareLosesNoField() throws IOException {
+        TypeInformation<Animal> animals = TypeInformation.of(Animal.class);
+        TypeInformation<Holder> holders = TypeInformation.of(Holder.class);
+        for (Executable read : List.<Executable>of(() -> renamed(TypeInformation.of(Base.class), new Savings()),
+                () -> renamed(animals, new Paid(500)), () -> renamed(holders, new Holder(new Paid(500))))) {
+            String refusal = assertThrows(IOException.class, read).getMessage();
+            assertTrue(refusal.contains("has the field cents, which the class no longer has"), refusal);
+        }
+        assertEquals(new Aliased(500), renamed(animals, new Aliased(500)));
+        assertEquals(new Aliased(500), renamed(holders, new Holder(new Aliased(500))).content);
+        assertEquals(new Dropped(0), renamed(animals, new Dropped(500)));
+        assertEquals(new Dropped(0), renamed(holders, new Holder(new Dropped(500))).content);
+    }
+
     @Test
     void fieldsMayBeAddedRemovedAndWidened() throws IOException {
+        new ValueStateDescriptor<>("declared", WithoutConstructor.class); // the cluster compares the fields of such a class
         String stored = " {\"$java\":[\"" + WithoutConstructor.class.getName() + "\",{\"cents\":[\"java.lang.Integer\",7],\"gone\":true}]}";
         assertEquals(7, TypeInformation.of(WithoutConstructor.class).asExact().decode(stored.getBytes(UTF_8)).cents);
         stored = " {\"$java\":[\"" + Visitor.class.getName() + "\",{\"name\":\"a\"}]}";

@@ -550,6 +550,18 @@ public  final class Call extends
   private void clearNextInstance() {
     nextInstance_ = 0;
   }
+  public static final int UNDONE_CALLS_FIELD_NUMBER = 21;
+  private int undoneCalls_;
+  @java.lang.Override
+  public int getUndoneCalls() {
+    return undoneCalls_;
+  }
+  private void setUndoneCalls(int value) {
+    undoneCalls_ = value;
+  }
+  private void clearUndoneCalls() {
+    undoneCalls_ = 0;
+  }
   public static io.holdfast.simple.v1.Call parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1195,6 +1207,20 @@ public  final class Call extends
       instance.clearNextInstance();
       return this;
     }
+    @java.lang.Override
+    public int getUndoneCalls() {
+      return instance.getUndoneCalls();
+    }
+    public Builder setUndoneCalls(int value) {
+      copyOnWrite();
+      instance.setUndoneCalls(value);
+      return this;
+    }
+    public Builder clearUndoneCalls() {
+      copyOnWrite();
+      instance.clearUndoneCalls();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1234,12 +1260,13 @@ public  final class Call extends
             PeeksDefaultEntryHolder.defaultEntry,
             "mayPostpone_",
             "nextInstance_",
+            "undoneCalls_",
           };
           java.lang.String info =
-              "\u0000\u0014\u0000\u0001\u0001\u0014\u0014\u0001\u0004\u0000\u0001\u0003\u0002\f" +
+              "\u0000\u0015\u0000\u0001\u0001\u0015\u0015\u0001\u0004\u0000\u0001\u0003\u0002\f" +
               "\u0003\u000b\u0004\u000b\u0005\u1009\u0000\u0006\u1009\u0001\u0007\u000b\b\u1009" +
               "\u0002\t+\n\u001b\u000b\u0002\f\u0002\r\u0003\u000e\u0003\u000f+\u0010\u001b\u0011" +
-              "\u1009\u0003\u00122\u0013\u0007\u0014\u000b";
+              "\u1009\u0003\u00122\u0013\u0007\u0014\u000b\u0015\u000b";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

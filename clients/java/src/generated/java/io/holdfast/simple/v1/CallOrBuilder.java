@@ -53,4 +53,5 @@ public interface CallOrBuilder extends
       java.lang.String key);
   boolean getMayPostpone();
   int getNextInstance();
+  int getUndoneCalls();
 }

@@ -10,12 +10,14 @@ public enum FunctionKind
   FUNCTION_KIND_MAP(1),
   FUNCTION_KIND_FILTER(2),
   FUNCTION_KIND_ROLLING_AGGREGATE(3),
+  FUNCTION_KIND_EVENTS(4),
   UNRECOGNIZED(-1),
   ;
   public static final int FUNCTION_KIND_UNSPECIFIED_VALUE = 0;
   public static final int FUNCTION_KIND_MAP_VALUE = 1;
   public static final int FUNCTION_KIND_FILTER_VALUE = 2;
   public static final int FUNCTION_KIND_ROLLING_AGGREGATE_VALUE = 3;
+  public static final int FUNCTION_KIND_EVENTS_VALUE = 4;
   @java.lang.Override
   public final int getNumber() {
     if (this == UNRECOGNIZED) {
@@ -33,6 +35,7 @@ public enum FunctionKind
       case 1: return FUNCTION_KIND_MAP;
       case 2: return FUNCTION_KIND_FILTER;
       case 3: return FUNCTION_KIND_ROLLING_AGGREGATE;
+      case 4: return FUNCTION_KIND_EVENTS;
       default: return null;
     }
   }

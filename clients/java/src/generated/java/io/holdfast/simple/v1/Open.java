@@ -297,6 +297,18 @@ public  final class Open extends
     checkByteStringIsUtf8(value);
     defaults_ = value.toStringUtf8();
   }
+  public static final int SORTS_KEYS_FIELD_NUMBER = 13;
+  private boolean sortsKeys_;
+  @java.lang.Override
+  public boolean getSortsKeys() {
+    return sortsKeys_;
+  }
+  private void setSortsKeys(boolean value) {
+    sortsKeys_ = value;
+  }
+  private void clearSortsKeys() {
+    sortsKeys_ = false;
+  }
   public static io.holdfast.simple.v1.Open parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -667,6 +679,20 @@ public  final class Open extends
       instance.setDefaultsBytes(value);
       return this;
     }
+    @java.lang.Override
+    public boolean getSortsKeys() {
+      return instance.getSortsKeys();
+    }
+    public Builder setSortsKeys(boolean value) {
+      copyOnWrite();
+      instance.setSortsKeys(value);
+      return this;
+    }
+    public Builder clearSortsKeys() {
+      copyOnWrite();
+      instance.clearSortsKeys();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -695,11 +721,12 @@ public  final class Open extends
             "sourceValues_",
             "prefixes_",
             "defaults_",
+            "sortsKeys_",
           };
           java.lang.String info =
-              "\u0000\f\u0000\u0000\u0001\f\f\u0001\u0002\u0000\u0001\u0208\u0002\u000b\u0003\u000b" +
+              "\u0000\r\u0000\u0000\u0001\r\r\u0001\u0002\u0000\u0001\u0208\u0002\u000b\u0003\u000b" +
               "\u0004\u0003\u0005\u001c\u0006\u0007\u00072\b+\t\u0003\n\u0007\u000b\u0007\f\u0208" +
-              "";
+              "\r\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

@@ -38,4 +38,5 @@ public interface OpenOrBuilder extends
   java.lang.String getDefaults();
   com.google.protobuf.ByteString
       getDefaultsBytes();
+  boolean getSortsKeys();
 }

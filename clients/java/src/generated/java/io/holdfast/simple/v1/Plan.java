@@ -533,6 +533,18 @@ java.lang.String defaultValue) {
   private void clearTakesDefaults() {
     takesDefaults_ = false;
   }
+  public static final int SORTS_KEYS_FIELD_NUMBER = 23;
+  private boolean sortsKeys_;
+  @java.lang.Override
+  public boolean getSortsKeys() {
+    return sortsKeys_;
+  }
+  private void setSortsKeys(boolean value) {
+    sortsKeys_ = value;
+  }
+  private void clearSortsKeys() {
+    sortsKeys_ = false;
+  }
   public static io.holdfast.simple.v1.Plan parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -1156,6 +1168,20 @@ java.lang.String defaultValue) {
       instance.clearTakesDefaults();
       return this;
     }
+    @java.lang.Override
+    public boolean getSortsKeys() {
+      return instance.getSortsKeys();
+    }
+    public Builder setSortsKeys(boolean value) {
+      copyOnWrite();
+      instance.setSortsKeys(value);
+      return this;
+    }
+    public Builder clearSortsKeys() {
+      copyOnWrite();
+      instance.clearSortsKeys();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -1194,12 +1220,13 @@ java.lang.String defaultValue) {
             "withdrawals_",
             "holds_",
             "takesDefaults_",
+            "sortsKeys_",
           };
           java.lang.String info =
-              "\u0000\u0013\u0000\u0001\u0001\u0016\u0013\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
+              "\u0000\u0014\u0000\u0001\u0001\u0017\u0014\u0002\u0001\u0000\u0001\u0208\u0002\u001b" +
               "\u00032\u00042\u0005\u0208\u0006\u0208\u0007\u0208\b\n\t\u000b\n\u1009\u0000\u000b" +
               "\u0007\f\u1009\u0001\r\u1009\u0002\u000e\u0208\u000f\u000b\u0010\u0007\u0014\u0007" +
-              "\u0015\u0007\u0016\u0007";
+              "\u0015\u0007\u0016\u0007\u0017\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

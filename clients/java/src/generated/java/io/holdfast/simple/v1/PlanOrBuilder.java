@@ -69,4 +69,5 @@ java.lang.String defaultValue);
   boolean getWithdrawals();
   boolean getHolds();
   boolean getTakesDefaults();
+  boolean getSortsKeys();
 }

@@ -1,0 +1,26 @@
+package io.holdfast;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
+
+import io.holdfast.connectors.Change;
+import io.holdfast.connectors.Change.Op;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** Streams of changes through filters. */
+class ChangesTest {
+    @Test
+    void aFilterKeepsTheMatchingRowsUnlessTheChangesAreEvents() throws Exception {
+        try (StreamTest test = new StreamTest()) {
+            StreamTest.Input<Change<Boolean>> tasks = test.input();
+            List<Op> open = test.output(tasks.stream().filter(Change::after).map(Change::op));
+            List<Op> events = test.output(tasks.stream().asEvents().rebalance().filter(c -> c.op() == Op.CREATE).map(Change::op));
+            tasks.send(new Change<>(Op.CREATE, null, null, false, null, null));
+            tasks.send(Change.upsert(true));
+            tasks.send(Change.upsert(false));
+            tasks.send(Change.delete(false));
+            assertEquals(List.of(Op.UPDATE, Op.DELETE, Op.DELETE), open);
+            assertEquals(List.of(Op.CREATE), events);
+        }
+    }
+}

@@ -1,0 +1,52 @@
+// Streams of changes through filters and into sinks.
+import assert from "node:assert/strict"
+import { test } from "node:test"
+import * as hf from "holdfast"
+import { TestRun } from "holdfast/testing"
+
+const kafka = { bootstrapServers: "unused", topics: "topic" }
+const Task = hf.row({ id: hf.integer, open: hf.boolean })
+const tasks = () => hf.fromKafka({ ...kafka, format: hf.changesOf(Task) })
+const change = (op: string, open?: boolean) => ({ value: JSON.stringify({ op, key: { id: 1 }, after: { id: 1, open } }) })
+
+async function opsOf(changes: ReturnType<typeof tasks>): Promise<string> {
+  const ops = changes.rebalance().map(({ op }) => op)
+  const run = await TestRun.start(ops.toKafka(kafka).job({ name: "test" }))
+  await run.send([change("c", false), change("u", true), change("u", false), change("d")])
+  return run
+    .written()
+    .map(({ value }) => String(value))
+    .join("")
+}
+
+test("a filter keeps the matching rows of changes, unless they are events", async () => {
+  assert.equal(await opsOf(tasks().filter(({ after }) => after?.open)), "udd")
+  assert.equal(await opsOf(tasks().filter(async ({ after }) => after?.open)), "udd")
+  const events = tasks().asEvents().rebalance()
+  assert.equal(await opsOf(events.filter(({ after }) => after?.open)), "u")
+})
+
+const table = { url: "postgres://app@db.invalid/shop", table: "tasks" }
+
+test("an update needs the former key of its sink", async () => {
+  const start = (key: "id" | "open") => {
+    const sink = tasks().toPostgres({ ...table, key })
+    return TestRun.start(sink.job({ name: "test" }))
+  }
+  await (await start("id")).send([change("u", true)])
+  await assert.rejects((await start("open")).send([change("u", true)]), /no former value for the column open/)
+})
+
+test("a tombstone fails if its row would stay", async () => {
+  const rows = () => hf.fromKafka({ ...kafka, format: Task })
+  const send = async (sink: hf.Sink) => (await TestRun.start(sink.job({ name: "test" }))).send([{ key: "1", value: null }])
+  const joined = (to: ReturnType<typeof rows>) => {
+    const ids = hf.fromValues(["1"], { uid: "ids" }).keyBy(String)
+    const byId = to.keyBy(({ id }) => String(id))
+    return ids.join(byId, { table: "newest" }).print()
+  }
+  await assert.rejects(send(rows().toPostgres({ ...table, key: "id" })), /is a tombstone/)
+  await assert.rejects(send(joined(rows().rebalance())), /is a tombstone/)
+  await send(joined(rows().asEvents()))
+  await send(rows().toPostgres(table))
+})
