@@ -1,6 +1,7 @@
 package generated
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +18,23 @@ func (x *run) recordViolations(d *holdfastv1.JobDescription) {
 	for _, e := range d.GetExceptions() {
 		if message := e.GetError().GetMessage(); strings.Contains(message, violation) && !slices.Contains(x.violations, message) {
 			x.violations = append(x.violations, message)
+		}
+	}
+}
+
+// checkSplitTimes requires a time beside each position that has passed a record. A job that restored the checkpoint would otherwise
+// wait for the split's next record.
+func (x *run) checkSplitTimes(checkpoint *holdfastv1.Checkpoint) {
+	for _, ack := range checkpoint.GetAcks() {
+		n := x.Job.Node(ack.GetOperatorUid())
+		if n == nil || !x.needsTime(*n) {
+			continue
+		}
+		for _, p := range ack.GetPositions() {
+			message := fmt.Sprintf("a checkpoint has records of %s[%d], but not their time", p.GetTopic(), p.GetPartition())
+			if p.GetNextOffset() > 0 && p.MaxTimestampMs == nil && !slices.Contains(x.violations, message) {
+				x.violations = append(x.violations, message)
+			}
 		}
 	}
 }

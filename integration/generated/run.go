@@ -382,6 +382,7 @@ func (x *run) settle(round int) error {
 		case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_PENDING:
 			return false
 		case holdfastv1.CheckpointStatus_CHECKPOINT_STATUS_COMPLETED:
+			x.checkSplitTimes(checkpoint)
 			if lacks = x.lacks(checkpoint, round); lacks == "" {
 				found++
 			}

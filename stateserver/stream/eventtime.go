@@ -171,12 +171,12 @@ func (x *session) onSourceTimes(f *holdfastv1.SourceTimes) {
 
 func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 	now := t.x.node.Now()
-	for _, s := range f.Splits {
+	for i, s := range slices.Concat(f.LoadingSplits, f.Splits) {
 		if int(s.Split) >= t.source.Splits() {
 			t.x.fail(failure.Violation("15.2", fmt.Sprintf("SourceTimes: split %d, but the subtask has %d, numbered from 0", s.Split, t.source.Splits())))
 			return
 		}
-		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered && !f.Last, Vacant: s.Vacant}
+		p := watermark.Progress{Newest: watermark.None, AtEnd: s.AtEnd, Unordered: s.Unordered && !f.Last, Vacant: s.Vacant, Loading: i < len(f.LoadingSplits)}
 		if s.MaxTimestampMs != nil {
 			p.Newest = max(*s.MaxTimestampMs, math.MinInt64+1)
 		}

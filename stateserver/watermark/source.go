@@ -115,12 +115,14 @@ type Progress struct {
 	Unordered bool
 	// Vacant is set if the source has input, but none of that input has belonged to this split.
 	Vacant bool
+	// Loading is set while the source is a table that has not been read yet.
+	Loading bool
 }
 
 // Told records the reported progress of split i.
 func (s *Source) Told(i int, p Progress, now time.Time) {
 	x := &s.splits[i]
-	x.read = max(x.read, p.Newest)
+	x.read, s.loading = max(x.read, p.Newest), s.loading && p.Loading
 	switch {
 	case p.Unordered:
 		p = Progress{Newest: None, Shown: None}
@@ -139,7 +141,6 @@ func (s *Source) Told(i int, p Progress, now time.Time) {
 		s.least.Delivered(i, now)
 	}
 	x.newest, x.atEnd, x.vacant = max(x.newest, p.Newest), p.AtEnd, p.AtEnd && p.Vacant
-	s.loading = false
 }
 
 // Wake ends an idle period before the progress of the splits is known.

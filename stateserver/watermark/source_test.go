@@ -33,6 +33,20 @@ func (s *Source) wants(t *testing.T, now time.Time, want Mark) {
 	}
 }
 
+func TestSource_ATableKeepsItsTimesWhileItLoads(t *testing.T) {
+	now := time.UnixMilli(100_000)
+	s := NewSource(Strategy{Idle: time.Hour, Loads: true}, Start)
+	s.Add()
+	s.Told(0, Progress{Newest: 500, Shown: 500, Loading: true}, now)
+	if m := s.Mark(now); !m.Loading || m.Time != None || s.Newest(0) != 500 {
+		t.Errorf("while it loads, the mark is %+v, and the split is at %d", m, s.Newest(0))
+	}
+	s.Told(0, Progress{Newest: 500, Shown: 500, AtEnd: true}, now)
+	if m := s.Mark(now); m.Loading || m.Time != 499 {
+		t.Errorf("once it is read, the mark is %+v", m)
+	}
+}
+
 func TestSource_WaitsForTheSlowestSplit(t *testing.T) {
 	s := sourceOf(2)
 	s.told(0, ms(noon), false, noon)

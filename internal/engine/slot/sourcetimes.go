@@ -38,8 +38,8 @@ type sourceTimes struct {
 	timeless bool
 	// starvedAt is when the source last ran out of records. This time is used for a table whose end is unknown.
 	starvedAt time.Time
-	// `loads` is set for the source of a table. Such a source reports no timestamps until each split has been read to its end, so
-	// that the join waits.
+	// `loads` is set for the source of a table. Such a source moves no time until each split has been read to its end, so that
+	// the join waits.
 	loads bool
 	// `holds` is set if the records are not ordered by time. They then advance the watermark only at the end of the source or of a
 	// listing.
@@ -149,6 +149,9 @@ func (s *sourceTimes) tell(atOnce bool) {
 	knows := s.lookAtEnds()
 	if s.a.steps.task == nil && s.loading(knows) { // a Stepper holds its results instead
 		s.toldAt = time.Now()
+		if atOnce {
+			s.tellLoading()
+		}
 		return
 	}
 	m := &holdfastv1.SourceTimes{FencingToken: s.a.link.token, Last: s.last || s.timeless, TimeAtEndMs: s.timeAtEnd(), SplitsAdded: s.a.opened.SplitsAdded()}
@@ -183,6 +186,21 @@ func (s *sourceTimes) tell(atOnce bool) {
 	s.toldAt, s.toldRecords = time.Now(), s.a.processed
 	if len(m.GetSplits()) > 0 || s.last || s.timeless && !s.a.time.ended() || m.TimeAtEndMs != nil || m.SplitsAdded || m.MinTimestampMs != nil {
 		s.sentAt = s.toldAt
+		s.a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
+	}
+}
+
+// tellLoading reports the times so far of a table that is still being read, so that a checkpoint has them (rule 15.10).
+func (s *sourceTimes) tellLoading() {
+	m := &holdfastv1.SourceTimes{FencingToken: s.a.link.token}
+	for i := range s.splits {
+		if sp := &s.splits[i]; sp.max != noTime {
+			m.LoadingSplits = append(m.LoadingSplits, &holdfastv1.SplitTime{
+				Split: uint32(i), MaxTimestampMs: new(sp.max), DataTimestampMs: new(sp.shown), Unordered: s.holds,
+			})
+		}
+	}
+	if len(m.LoadingSplits) > 0 {
 		s.a.link.send(&holdfastv1.OperatorMessage{Message: &holdfastv1.OperatorMessage_SourceTimes{SourceTimes: m}})
 	}
 }

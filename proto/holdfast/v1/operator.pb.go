@@ -5248,8 +5248,10 @@ type SourceTimes struct {
 	// The lowest timestamp that the attempt has processed. Sent whenever it falls, if Assign.closed_windows has an
 	// ended_through_ms.
 	MinTimestampMs *int64 `protobuf:"zigzag64,6,opt,name=min_timestamp_ms,json=minTimestampMs,proto3,oneof" json:"min_timestamp_ms,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// The times so far of a table that is not yet read to its end. Checkpoints store them, and time stays held.
+	LoadingSplits []*SplitTime `protobuf:"bytes,7,rep,name=loading_splits,json=loadingSplits,proto3" json:"loading_splits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SourceTimes) Reset() {
@@ -5322,6 +5324,13 @@ func (x *SourceTimes) GetMinTimestampMs() int64 {
 		return *x.MinTimestampMs
 	}
 	return 0
+}
+
+func (x *SourceTimes) GetLoadingSplits() []*SplitTime {
+	if x != nil {
+		return x.LoadingSplits
+	}
+	return nil
 }
 
 type SplitTime struct {
@@ -6082,14 +6091,15 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x123\n" +
 	"\tpositions\x18\x03 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x12C\n" +
 	"\x0foperator_states\x18\x04 \x03(\v2\x1a.holdfast.v1.OperatorStateR\x0eoperatorStates\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x9a\x02\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xd9\x02\n" +
 	"\vSourceTimes\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12.\n" +
 	"\x06splits\x18\x02 \x03(\v2\x16.holdfast.v1.SplitTimeR\x06splits\x12\x12\n" +
 	"\x04last\x18\x03 \x01(\bR\x04last\x12(\n" +
 	"\x0etime_at_end_ms\x18\x04 \x01(\x12H\x00R\vtimeAtEndMs\x88\x01\x01\x12!\n" +
 	"\fsplits_added\x18\x05 \x01(\bR\vsplitsAdded\x12-\n" +
-	"\x10min_timestamp_ms\x18\x06 \x01(\x12H\x01R\x0eminTimestampMs\x88\x01\x01B\x11\n" +
+	"\x10min_timestamp_ms\x18\x06 \x01(\x12H\x01R\x0eminTimestampMs\x88\x01\x01\x12=\n" +
+	"\x0eloading_splits\x18\a \x03(\v2\x16.holdfast.v1.SplitTimeR\rloadingSplitsB\x11\n" +
 	"\x0f_time_at_end_msB\x13\n" +
 	"\x11_min_timestamp_ms\"\xf9\x01\n" +
 	"\tSplitTime\x12\x14\n" +
@@ -6337,13 +6347,14 @@ var file_holdfast_v1_operator_proto_depIdxs = []int32{
 	23, // 93: holdfast.v1.Finished.operator_states:type_name -> holdfast.v1.OperatorState
 	69, // 94: holdfast.v1.Finished.totals:type_name -> holdfast.v1.OperatorTotals
 	59, // 95: holdfast.v1.SourceTimes.splits:type_name -> holdfast.v1.SplitTime
-	2,  // 96: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
-	3,  // 97: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
-	97, // [97:98] is the sub-list for method output_type
-	96, // [96:97] is the sub-list for method input_type
-	96, // [96:96] is the sub-list for extension type_name
-	96, // [96:96] is the sub-list for extension extendee
-	0,  // [0:96] is the sub-list for field type_name
+	59, // 96: holdfast.v1.SourceTimes.loading_splits:type_name -> holdfast.v1.SplitTime
+	2,  // 97: holdfast.v1.OperatorService.Run:input_type -> holdfast.v1.OperatorMessage
+	3,  // 98: holdfast.v1.OperatorService.Run:output_type -> holdfast.v1.HostMessage
+	98, // [98:99] is the sub-list for method output_type
+	97, // [97:98] is the sub-list for method input_type
+	97, // [97:97] is the sub-list for extension type_name
+	97, // [97:97] is the sub-list for extension extendee
+	0,  // [0:97] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_operator_proto_init() }

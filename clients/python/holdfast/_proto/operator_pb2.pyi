@@ -897,20 +897,22 @@ class Finished(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., seq: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorState, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[_job_pb2.OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class SourceTimes(_message.Message):
-    __slots__ = ("fencing_token", "splits", "last", "time_at_end_ms", "splits_added", "min_timestamp_ms")
+    __slots__ = ("fencing_token", "splits", "last", "time_at_end_ms", "splits_added", "min_timestamp_ms", "loading_splits")
     FENCING_TOKEN_FIELD_NUMBER: _ClassVar[int]
     SPLITS_FIELD_NUMBER: _ClassVar[int]
     LAST_FIELD_NUMBER: _ClassVar[int]
     TIME_AT_END_MS_FIELD_NUMBER: _ClassVar[int]
     SPLITS_ADDED_FIELD_NUMBER: _ClassVar[int]
     MIN_TIMESTAMP_MS_FIELD_NUMBER: _ClassVar[int]
+    LOADING_SPLITS_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     splits: _containers.RepeatedCompositeFieldContainer[SplitTime]
     last: bool
     time_at_end_ms: int
     splits_added: bool
     min_timestamp_ms: int
-    def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., splits_added: _Optional[bool] = ..., min_timestamp_ms: _Optional[int] = ...) -> None: ...
+    loading_splits: _containers.RepeatedCompositeFieldContainer[SplitTime]
+    def __init__(self, fencing_token: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ..., last: _Optional[bool] = ..., time_at_end_ms: _Optional[int] = ..., splits_added: _Optional[bool] = ..., min_timestamp_ms: _Optional[int] = ..., loading_splits: _Optional[_Iterable[_Union[SplitTime, _Mapping]]] = ...) -> None: ...
 
 class SplitTime(_message.Message):
     __slots__ = ("split", "max_timestamp_ms", "at_end", "data_timestamp_ms", "unordered", "vacant")

@@ -68,7 +68,7 @@ class SourceTimes:
         self.last = self._told_last = False  # every record of the source is processed
         self._told_at, self._news_at = 0.0, time.monotonic()
         self._told_oldest: int | None = None
-        self._loads = task.is_table  # reports nothing until the table is read, so that its join waits
+        self._loads = task.is_table  # moves no time until the table is read, so that its join waits
         self.paused = False  # the source is too far ahead of its alignment group (15.7)
         self._ahead: deque[Ahead] = deque()
         self._head_start, self._began = head_start, time.monotonic()
@@ -142,6 +142,14 @@ class SourceTimes:
             self._link.send(pb.OperatorMessage(source_times=times))
             self._news_at = time.monotonic()
         self._told, self._told_last, self._told_at = found, self.last, time.monotonic()
+
+    def tell_at_cut(self) -> None:
+        """Like `tell`, but also reports the times so far of a table that is still being read (15.10)."""
+        self.tell()
+        if self._loads and not self.last:
+            found = (self._times.progress(name, False) for name in self._poller.at_ends())
+            if splits := [_split_time(i, newest, False) for i, newest in enumerate(found) if newest]:
+                self._link.send(pb.OperatorMessage(source_times=pb.SourceTimes(loading_splits=splits)))
 
     def tell_again(self) -> None:
         """Sends a complete report, because another node may now host the attempt."""
@@ -237,9 +245,9 @@ class EventTime:
             self._source.tell()
 
     def tell(self) -> None:
-        """Reports the source's event-time progress."""
+        """Reports the source's event-time progress before a cut."""
         if self._source is not None:
-            self._source.tell()
+            self._source.tell_at_cut()
 
     def resume(self) -> None:
         """Repeats the attempt's event-time progress to a new host (15.5)."""
