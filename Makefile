@@ -33,7 +33,7 @@ SOAK_TIME ?= 1h
 # The first seed of generated cases and faults. By default it is the time for `make explore` and `make generated`, and otherwise 1.
 SEED ?=
 
-# How long each of the four tests of `make generated` starts new cases.
+# How long each of the tests of `make generated` starts new cases.
 GENERATED_TIME ?= 20m
 
 # The size of the served database of `make bench-sql-large`.
@@ -220,7 +220,7 @@ instructions: ## count instructions and allocations of the record path, and writ
 ##@ Long runs
 
 .PHONY: generated
-generated: ## generated jobs from SEED on, for GENERATED_TIME in each of five tests
+generated: ## generated jobs from SEED on, for GENERATED_TIME in each of six tests
 	go test -tags=full ./integration/generated -timeout=0 -count=1 -v -run='^TestGenerated_' -for=$(GENERATED_TIME) -seed=$(or $(SEED),$$(date +%s)) $(TEST_ARGS)
 
 .PHONY: chaos crashpoints releases overload languages matrix restores large-state large-files many-keys conformance-planted

@@ -84,12 +84,13 @@ func depth(j job.Job, n job.Node) (most int) {
 func Traits(c job.Case) []string {
 	has := map[string]bool{
 		"strict": c.Job.Strict, "files": c.Job.Files, "hasty": c.Job.Hasty, "parallel": c.Job.Parallelism > 1, "table": c.Job.Table, "latest": c.Job.Latest,
-		"no-shortcuts": c.Job.NoShortcuts, "small-copy": c.Job.WorkingCopy > 0,
+		"bare": c.Job.Bare, "no-shortcuts": c.Job.NoShortcuts, "small-copy": c.Job.WorkingCopy > 0,
 		"small-state": c.Job.StateLimit > 0, "few-key-groups": c.Job.KeyGroups > 0, "large-values": c.Job.Padding > 0,
 	}
 	if in, err := inspect(c); err == nil {
 		has["stragglers"] = in.stragglers
-		has["newcomers"] = in.newcomers && c.Job.Hasty
+		has["newcomers"] = in.newcomers && (c.Job.Hasty || c.Job.Bare)
+		has["changing-table"] = slices.ContainsFunc(c.Job.Nodes, func(n job.Node) bool { return n.Kind == job.TableJoin && in.tableChanges(n) })
 	}
 	for _, n := range c.Job.Nodes {
 		has[string(n.Kind)] = true

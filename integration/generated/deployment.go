@@ -26,7 +26,11 @@ type deployment struct {
 }
 
 // launch says how an interpreter is started.
-type launch struct{ language, submission string }
+type launch struct {
+	language, submission string
+	// bare leaves the settings out of its environment.
+	bare bool
+}
 
 // submissions has an id for each run of a case. A stopped job needs a new one to run again, such as `holdfast run` gives it.
 var submissions = [...]string{"", "second", "third", "fourth", "fifth", "sixth"}
@@ -39,7 +43,9 @@ func (r *Rig) deploy(nodes int) *deployment {
 	d := &deployment{rig: r, shared: map[launch]*interpreter{}, spare: map[launch]chan *interpreter{}}
 	for language := range r.commands {
 		for _, submission := range submissions {
-			d.spare[launch{language, submission}] = make(chan *interpreter, mostSpare)
+			for _, bare := range []bool{false, true} {
+				d.spare[launch{language, submission, bare}] = make(chan *interpreter, mostSpare)
+			}
 		}
 	}
 	d.cluster = harness.InProcess(r.t, harness.Options{Size: nodes, KeepState: r.Patience, Tune: func(_ harness.Node, cfg *daemon.Config) {
@@ -71,10 +77,12 @@ func (d *deployment) newRelease() string { return fmt.Sprint("v", d.rig.names.Ad
 
 // start starts an interpreter whose jobs are of a release. Its log is beside those of the nodes.
 func (d *deployment) start(l launch, release string) (*interpreter, error) {
-	env := append(d.cluster.ClientEnv(), "HOLDFAST_RELEASE="+release, "HOLDFAST_SUBMISSION_ID="+l.submission,
-		"HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 h", "HOLDFAST_RESTART_STRATEGY_TYPE=fixed-delay",
-		"HOLDFAST_RESTART_STRATEGY_FIXED_DELAY_ATTEMPTS=1000", "HOLDFAST_RESTART_STRATEGY_FIXED_DELAY_DELAY=50 ms",
-		"HOLDFAST_EXECUTION_RECORD_ERRORS_TOLERABLE_IN_A_ROW=100000", "HOLDFAST_EXECUTION_RECORD_ERRORS_TOLERABLE_SHARE=1")
+	env := append(d.cluster.ClientEnv(), "HOLDFAST_RELEASE="+release, "HOLDFAST_SUBMISSION_ID="+l.submission)
+	if !l.bare {
+		env = append(env, "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 h", "HOLDFAST_RESTART_STRATEGY_TYPE=fixed-delay",
+			"HOLDFAST_RESTART_STRATEGY_FIXED_DELAY_ATTEMPTS=1000", "HOLDFAST_RESTART_STRATEGY_FIXED_DELAY_DELAY=50 ms",
+			"HOLDFAST_EXECUTION_RECORD_ERRORS_TOLERABLE_IN_A_ROW=100000", "HOLDFAST_EXECUTION_RECORD_ERRORS_TOLERABLE_SHARE=1")
+	}
 	p, err := startInterpreter(d.rig.commands[l.language], env, d.logFile(l.language+"-"+release))
 	if err == nil {
 		p.release = release

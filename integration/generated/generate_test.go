@@ -58,6 +58,18 @@ func TestGenerateEnding_HasEveryTrait(t *testing.T) {
 	}
 }
 
+func TestGenerateBare_HasEveryTrait(t *testing.T) {
+	missing := strings.Fields(`asOfJoin changing-table distinct down fail files intervalJoin kill kill-node newcomers pause release rescale sessions
+		stop table tableJoin timeout timers two-deep window windowJoin`)
+	for seed := uint64(0); seed < 200 && len(missing) > 0; seed++ {
+		traits := Traits(GenerateBare(seed))
+		missing = slices.DeleteFunc(missing, func(trait string) bool { return slices.Contains(traits, trait) })
+	}
+	if len(missing) > 0 {
+		t.Errorf("none of 200 cases has %v", missing)
+	}
+}
+
 func TestShrink_LeavesWhatTheFailureNeeds(t *testing.T) {
 	// As if a window failed whenever it drops an item.
 	drops := func(c job.Case) bool {

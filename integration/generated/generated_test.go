@@ -70,6 +70,13 @@ func TestGenerated_Endings(t *testing.T) {
 	explore(t, s, GenerateEnding, NewRig(t, 1, words(*languages)...).WithPostgres().Run)
 }
 
+// TestGenerated_Bare runs programs that make no setting, on three nodes. They mostly wait for their long pause.
+func TestGenerated_Bare(t *testing.T) {
+	s := byFlags()
+	s.atATime *= 2
+	explore(t, s, GenerateBare, NewRig(t, 3, words(*languages)...).WithPostgres().Run)
+}
+
 // chain returns a case of TestGenerated_Chains. One in three has a history, since each start of a program costs more than a whole job.
 func chain(seed uint64) job.Case { return GenerateChain(seed, seed%3 == 0) }
 

@@ -35,6 +35,7 @@ func TestReference_EqualsDuckDB(t *testing.T) {
 	for i := range uint64(cmp.Or(*cases, 40)) {
 		seed := *firstSeed + i
 		all[fmt.Sprint("the chain of seed ", seed)] = chain(seed)
+		all[fmt.Sprint("the bare job of seed ", seed)] = GenerateBare(seed)
 		all[fmt.Sprint("the job of seed ", seed)] = Generate(seed, seed%2 == 0)
 	}
 	var names, queries []string

@@ -57,6 +57,9 @@ func (x *run) ticksBefore(round int) (ticks []job.Record) {
 
 // finish ends the input before a round, and waits for the end of the program.
 func (x *run) finish(round int) error {
+	if x.Job.Bare { // its sources have no end
+		return x.stop(true)
+	}
 	if err := x.write(x.ticksBefore(round)); err != nil {
 		return err
 	}

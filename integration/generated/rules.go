@@ -28,7 +28,7 @@ func Check(c job.Case) error {
 		}
 	}
 	_, err = reference.Run(c)
-	return err
+	return errors.Join(err, in.checkBare())
 }
 
 // stream says what is certain about the items of a node, whatever the pace and the parallelism.
@@ -272,11 +272,11 @@ func (in *inspection) checkFailures(n job.Node, from stream) error {
 
 func (in *inspection) checkRound(i int, round job.Round) error {
 	for _, r := range round.Records {
-		if in.tables[r.Source] == job.TableJoin && r.Key != "" && i > 0 && round.Event != job.Down {
+		if in.tables[r.Source] == job.TableJoin && r.Key != "" && i > 0 && round.Event != job.Down && !in.Job.Bare {
 			return errors.New("a table and its stream race, unless both are there when the program starts")
 		}
 	}
-	if round.Pause > 0 && (i == 0 || !in.Job.Hasty && !in.Job.Table) {
+	if round.Pause > 0 && (i == 0 || !in.Job.Hasty && !in.Job.Table && !in.Job.Bare) {
 		return errors.New("a pause matters only between records, and only if the clock can cause results")
 	}
 	if round.Event == "" {

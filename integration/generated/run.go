@@ -45,7 +45,7 @@ func (r *Rig) Run(c job.Case, language string) (problems []string) {
 	if err != nil {
 		return []string{err.Error()}
 	}
-	x := &run{Rig: r, deployment: r.nodes, Case: c, launch: launch{language: language}, want: want, written: map[string][]int64{}}
+	x := &run{Rig: r, deployment: r.nodes, Case: c, launch: launch{language: language, bare: c.Job.Bare}, want: want, written: map[string][]int64{}}
 	x.request = job.Request{Name: r.name(language), Job: c.Job, Brokers: r.brokers()}
 	if c.Job.NoShortcuts {
 		x.request.Name += noShortcuts
@@ -168,7 +168,7 @@ func (x *run) playRound(i int, round job.Round) error {
 	case job.Refused:
 		err = x.offer(x.Job.With(*round.Node))
 	}
-	if err := errors.Join(err, x.write(round.Records)); err != nil {
+	if err := errors.Join(err, x.writeRowsFirst(round.Records)); err != nil {
 		return err
 	}
 	if wait > 0 {
@@ -214,7 +214,7 @@ func (x *run) write(records []job.Record) error {
 // So it does with a hasty job in Python, where the threads of several such jobs would starve each other of the interpreter's lock.
 func (x *run) startProgram() (err error) {
 	var p *interpreter
-	if x.language == "python" && x.Job.Hasty || slices.ContainsFunc(x.Rounds, func(r job.Round) bool {
+	if x.language == "python" && (x.Job.Hasty || x.Job.Bare) || slices.ContainsFunc(x.Rounds, func(r job.Round) bool {
 		return slices.Contains([]job.Event{job.Kill, job.Down, job.DrainDown, job.Release, job.Change}, r.Event)
 	}) {
 		p, err = x.borrow(x.launch)
@@ -361,7 +361,7 @@ func (x *run) trigger(node int) (id uint64) {
 // checkpoint, since the first may have overtaken a watermark on its way to an operator whose uid this test does not know.
 func (x *run) settle(round int) error {
 	needed := 2
-	if x.Job.Hasty && !x.awaitsRows(round) && !slices.ContainsFunc(x.Rounds, func(r job.Round) bool { return r.Event == job.Change }) {
+	if x.ignoresWatermarks(round) && !slices.ContainsFunc(x.Rounds, func(r job.Round) bool { return r.Event == job.Change }) {
 		needed = 1 // its results depend on no watermark
 	}
 	var id uint64
@@ -412,7 +412,7 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 			}
 		}
 		n, want := x.Job.Node(ack.GetOperatorUid()), x.want.Watermarks[round][ack.GetOperatorUid()]
-		if n == nil || want == reference.NoTime || n.Kind == job.Source && len(ack.GetPositions()) == 0 || !x.needsTime(*n) || x.Job.Hasty && !x.awaitsRows(round) {
+		if n == nil || want == reference.NoTime || n.Kind == job.Source && len(ack.GetPositions()) == 0 || !x.needsTime(*n) || x.ignoresWatermarks(round) {
 			continue
 		}
 		if ack.GetTimes().GetWatermarkMs() <= 0 { // the beginning of time would overflow below
@@ -432,6 +432,11 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 		}
 	}
 	return ""
+}
+
+// ignoresWatermarks reports whether a round can end at any watermark, because the clock moves them and no result depends on that.
+func (x *run) ignoresWatermarks(round int) bool {
+	return (x.Job.Hasty || x.Job.Bare) && !x.awaitsRows(round)
 }
 
 // awaitsRows reports whether values may meet the results of a window in a table join after a round. Then even a hasty job must have

@@ -32,7 +32,7 @@ func (x *run) createTable() error {
 	if x.Job.Latest {
 		table.Key, table.Final = table.Key[:2], false
 	}
-	if keepsWindows(x.Job) && slices.ContainsFunc(x.Rounds, endsTime) { // with final(), the windows would close
+	if x.Job.Bare || keepsWindows(x.Job) && slices.ContainsFunc(x.Rounds, endsTime) { // with final(), the windows would close
 		table.Final = false
 	}
 	x.request.Table = table

@@ -122,6 +122,8 @@ type Job struct {
 	Strict      bool   `json:"strict,omitempty"`
 	// Hasty sources become idle, and follow the clock, after 100 ms. Others never do.
 	Hasty bool `json:"hasty,omitempty"`
+	// Bare makes the program set nothing, and read without an end. The other settings then say what the defaults must amount to.
+	Bare bool `json:"bare,omitempty"`
 	// Files makes the job use files in place of Kafka, as far as its case allows.
 	Files bool `json:"files,omitempty"`
 	// Table makes the job upsert its results into PostgreSQL. The key of a row is its node, key and tag, or with Latest its node and key.

@@ -18,7 +18,7 @@ import java.util.*;
 public final class Interpreter {
     /** The types of integration/generated/job. */
     public record Job(List<Node> nodes, int parallelism, String backend, String guarantee, String policy, boolean strict, boolean hasty,
-            boolean table, int workingCopy, int stateLimit, int keyGroups, int padding) {}
+            boolean bare, boolean table, int workingCopy, int stateLimit, int keyGroups, int padding) {}
 
     public record Step(@JsonProperty("do") String action, String source, String value, long time) {}
 
@@ -39,11 +39,13 @@ public final class Interpreter {
     private static final ObjectMapper JSON = new ObjectMapper().disable(DeserializationFeature.FAIL_ON_UNKNOWN_PROPERTIES);
 
     private static KafkaSink<String> sink(Request request, String suffix) {
-        return KafkaSink.<String>builder().setBootstrapServers(request.brokers)
-                .setDeliveryGuarantee(DeliveryGuarantee.valueOf(request.job.guarantee.toUpperCase(Locale.ROOT).replace('-', '_')))
+        var sink = KafkaSink.<String>builder().setBootstrapServers(request.brokers)
                 .setRecordSerializer(KafkaRecordSerializationSchema.<String>builder().setTopic(request.name + "-" + suffix)
-                        .setValueSerializationSchema(new SimpleStringSchema()).build())
-                .build();
+                        .setValueSerializationSchema(new SimpleStringSchema()).build());
+        if (!request.job.bare) {
+            sink.setDeliveryGuarantee(DeliveryGuarantee.valueOf(request.job.guarantee.toUpperCase(Locale.ROOT).replace('-', '_')));
+        }
+        return sink.build();
     }
 
     private static RecordErrorAction action(Request request, String policy) {
@@ -64,9 +66,12 @@ public final class Interpreter {
         String topic = request.name + "-" + node.id;
         Map<TopicPartition, Long> ends = new HashMap<>();
         request.ends.get(node.id).forEach(end -> ends.put(new TopicPartition(topic, ends.size()), end));
-        KafkaSource<Item> source = KafkaSource.<Item>builder().setBootstrapServers(request.brokers).setTopics(topic)
-                .setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.offsets(ends))
-                .setDeserializer((record, out) -> node.decode(new String(record.value(), StandardCharsets.UTF_8), out)).build();
+        var builder = KafkaSource.<Item>builder().setBootstrapServers(request.brokers).setTopics(topic)
+                .setDeserializer((record, out) -> node.decode(new String(record.value(), StandardCharsets.UTF_8), out));
+        if (request.job.bare) {
+            return env.fromSource(builder.build(), WatermarkStrategy.noWatermarks(), node.id).uid(node.id);
+        }
+        KafkaSource<Item> source = builder.setStartingOffsets(OffsetsInitializer.earliest()).setBounded(OffsetsInitializer.offsets(ends)).build();
         WatermarkStrategy<Item> time = WatermarkStrategy.forBoundedOutOfOrderness(Duration.ofMillis(node.disorder));
         if (request.job.hasty) {
             time = time.withIdleness(Duration.ofMillis(100)).withQuietTime(Duration.ofMillis(100));
@@ -78,7 +83,9 @@ public final class Interpreter {
 
     private static void onCluster(Request request) throws Exception {
         StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
-        env.setParallelism(request.job.parallelism).setStateBackend(request.job.backend);
+        if (!request.job.bare) {
+            env.setParallelism(request.job.parallelism).setStateBackend(request.job.backend);
+        }
         if (request.job.keyGroups > 0) {
             env.setMaxParallelism(request.job.keyGroups);
         }

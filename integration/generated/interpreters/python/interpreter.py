@@ -364,9 +364,10 @@ def on_cluster(request: dict[str, Any]) -> None:
     guarantee = hf.DeliveryGuarantee[job["guarantee"].upper().replace("-", "_")]
     builder = Builder(job, hf.KafkaSink(f"{name}-letters", properties, guarantee))
     env = hf.StreamExecutionEnvironment.get_execution_environment()
-    env.set_parallelism(job["parallelism"])
-    env.set_state_backend(job["backend"], memory_max_size=job.get("stateLimit", 0))
-    env.set_max_parallelism(job.get("keyGroups", 0))
+    if not job.get("bare"):
+        env.set_parallelism(job["parallelism"])
+        env.set_state_backend(job["backend"], memory_max_size=job.get("stateLimit", 0))
+        env.set_max_parallelism(job.get("keyGroups", 0))
     if "workingCopy" in job:
         env.set_working_copy_size(job["workingCopy"])
     if job.get("strict"):
@@ -379,6 +380,8 @@ def on_cluster(request: dict[str, Any]) -> None:
             files = hf.FileSource(f"{request['directory']}/{node.id}-*.jsonl", hf.Json(), event_time="at")
             return env.from_source(files, uid=node.id).map(lambda row: node.decode(row["value"]), uid=f"{node.id}-items")
         topic = f"{name}-{node.id}"
+        if job.get("bare"):
+            return env.from_source(hf.KafkaSource(topic, properties), lambda record: node.decode(record.value().decode()), uid=node.id)
         ends = hf.KafkaOffsetsInitializer.offsets({(topic, i): end for i, end in enumerate(request["ends"][node.id])})
         records = hf.KafkaSource(topic, properties, starting_offsets=hf.KafkaOffsetsInitializer.earliest(), bounded=ends)
         strategy = hf.WatermarkStrategy.for_bounded_out_of_orderness(ms(node.disorder))
@@ -389,7 +392,8 @@ def on_cluster(request: dict[str, Any]) -> None:
         items = env.from_source(records, lambda record: node.decode(record.value().decode()), uid=node.id)
         return items.assign_timestamps_and_watermarks(strategy)
 
-    lines, out = builder.build(source), hf.KafkaSink(f"{name}-out", properties, guarantee)
+    lines = builder.build(source)
+    out = hf.KafkaSink(f"{name}-out", properties) if job.get("bare") else hf.KafkaSink(f"{name}-out", properties, guarantee)
     if table := request.get("table"):
         lines.map(row_of, uid="rows").sink_to(hf.PostgresSink(table["url"], table["name"], key=table["key"]), uid="table")
         if table["final"]:

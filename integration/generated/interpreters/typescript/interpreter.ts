@@ -35,6 +35,7 @@ interface Request {
     policy?: Policy
     strict?: boolean
     hasty?: boolean
+    bare?: boolean
     table?: boolean
     workingCopy?: number
     stateLimit?: number
@@ -106,6 +107,7 @@ class Builder {
     }
     const [first, ...others] = this.#lines as [hf.Stream<string>]
     const sink = this.#sink(first.union(...others))
+    if (job.bare) return sink.job({ name })
     const settings = { "state.backend.type": job.backend, "state.working-copy.size": job.workingCopy, "state.memory.max-size": job.stateLimit }
     const subtasks = { parallelism: job.parallelism, maxParallelism: job.keyGroups }
     return sink.job({ name, ...subtasks, strictTime: job.strict, onRecordError: this.#action(job.policy), settings })
@@ -121,7 +123,7 @@ class Builder {
 
   #topic(suffix: string): hf.KafkaSinkOptions {
     const { name, brokers = "unused:9092", job } = this.request
-    return { bootstrapServers: brokers, topics: `${name}-${suffix}`, guarantee: job.guarantee }
+    return { bootstrapServers: brokers, topics: `${name}-${suffix}`, guarantee: job.bare ? undefined : job.guarantee }
   }
 
   #action(policy?: Policy): hf.RecordErrorAction | undefined {
@@ -141,9 +143,11 @@ class Builder {
       return rows.map(({ value }) => decode(node, String(value)), options).filter((item) => item !== undefined, options)
     }
     const [topic, { bootstrapServers }] = [`${name}-${node.id}`, this.#topic(node.id)]
+    const source = { ...options, bootstrapServers, topics: topic }
+    if (job.bare) return hf.fromKafka<Item>({ ...source, format: ({ value }) => decode(node, String(value)) })
     const silence = job.hasty ? { idle: 100, quiet: 100 } : job.strict ? {} : ({ idle: 3_600_000, quiet: "never" } as const)
     return hf.fromKafka<Item>({
-      ...{ ...options, bootstrapServers, topics: topic },
+      ...source,
       start: "earliest",
       stop: ends[node.id]?.map((end, partition) => ({ topic, partition, offset: BigInt(end) })),
       eventTime: { outOfOrderness: node.disorder, ...silence },
