@@ -63,8 +63,14 @@ type RestoredTime struct {
 	JumpedTo int64
 	// OperatorWatermarks has the watermark that each window and join of the chain had reached, by uid (rule T7c).
 	OperatorWatermarks map[string]int64
-	// HasOwnTimers is set if a function of the job has event-time timers that follow the watermark.
+	// HasOwnTimers is set if a function of the job has event-time timers.
 	HasOwnTimers bool
+	// WaitsForData is set if any operator of the job waits for the data.
+	WaitsForData bool
+	// Waiting is the first such operator whose time the chain's source can hold back, or nil. The caller must not change it.
+	Waiting *holdfastv1.Operator
+	// SourceSubtasks counts the subtasks of all sources of the job.
+	SourceSubtasks int
 	// OutputLags is set if rows may reach a sink any time after their watermark, as they do in and after a SQL query.
 	OutputLags bool
 	// Awaited is set if the chain's records reach the table of a join that waits for its table.
@@ -86,7 +92,8 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	out.ClosesAtEnd, out.KeepsAtEnd = closesAtEnd(j.Spec, v.Chain), keepsAtEnd(j.Spec)
 	out.EndsInUpserts = out.KeepsAtEnd
 	flow := resultflow.Of(j.Spec)
-	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, func(o *holdfastv1.Operator) bool { return TimersFollowClock(o, flow[o.Uid]) })
+	out.HasOwnTimers = slices.ContainsFunc(j.Spec.Operators, resultflow.HasOwnTimers)
+	out.describeWaits(j, v)
 	out.JumpedTo = restoredJump(ref)
 	if !j.ReopeningAccepted {
 		out.Overwriting = overwritingWindows(j.Spec, flow, v.Chain)
@@ -116,6 +123,29 @@ func (view *View) RestoredTimeOf(subtask uint64) RestoredTime {
 	return out
 }
 
+// describeWaits sets the fields WaitsForData, Waiting and SourceSubtasks.
+func (t *RestoredTime) describeWaits(j jobState, v vertexState) {
+	held := map[string]bool{v.OperatorUid: hasSource(v)}
+	for _, o := range j.Spec.Operators {
+		for _, in := range o.Inputs {
+			timeless := in.Table && o.Definition.GetKind() == holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN
+			held[o.Uid] = held[o.Uid] || held[in.OperatorUid] && !timeless
+		}
+		if sink := o.Watermarks.GetFollowsSink(); sink != "" {
+			held[o.Uid] = held[sink]
+		}
+		t.WaitsForData = t.WaitsForData || o.WaitsForData
+		if t.Waiting == nil && o.WaitsForData && held[o.Uid] {
+			t.Waiting = o
+		}
+	}
+	for _, other := range j.Vertices {
+		if hasSource(other) {
+			t.SourceSubtasks += len(other.Subtasks)
+		}
+	}
+}
+
 // splitTimes returns the fields Newest and Shown of a RestoredTime.
 func splitTimes(ref SubtaskRef) (newest, shown []int64) {
 	positions := map[splitKey]*holdfastv1.Position{}
@@ -141,11 +171,18 @@ func (t *RestoredTime) operatorWatermarks(ref SubtaskRef) map[string]int64 {
 		if !ClosesByEventTime(o) || !o.Definition.Withdraws || !slices.Contains(ref.Vertex.Chain, o.Uid) {
 			continue
 		}
-		reached := t.PassedWatermark
-		if fromRestore(ref.Job, ref.Subtask) {
+		var reached int64
+		switch inherited, waited := inheritedWatermark(ref.Job, o.Uid); {
+		case fromRestore(ref.Job, ref.Subtask) && (waited || o.WaitsForData):
+			reached = inherited
+		case o.WaitsForData:
+			reached = max(inherited, watermarkAt(ref.Job.Spec, o.Uid, t.PassedDataTime))
+		case fromRestore(ref.Job, ref.Subtask):
 			reached, _ = passedTimes(ref.Job.Restore, []string{o.Uid})
+			reached = max(min(reached, t.Watermark), t.JumpedTo)
+		default:
+			reached = max(min(t.PassedWatermark, t.Watermark), t.JumpedTo)
 		}
-		reached = max(min(reached, t.Watermark), t.JumpedTo)
 		if reached != math.MinInt64 {
 			watermarks[o.Uid] = reached
 		}
@@ -309,18 +346,6 @@ func reachedAt(version uint32, c *holdfastv1.Checkpoint, spec *holdfastv1.JobSpe
 	return least
 }
 
-// HasOwnTimers reports whether an operator is a user function with event-time timers.
-func HasOwnTimers(o *holdfastv1.Operator) bool {
-	return o.Definition == nil && slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == "$event-time" }) &&
-		!slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == DataTimers })
-}
-
-// TimersFollowClock reports whether an operator is a user function whose event-time timers the clock fires in a pause. A function of
-// another program does not learn of the holds before it.
-func TimersFollowClock(o *holdfastv1.Operator, flow *resultflow.Operator) bool {
-	return HasOwnTimers(o) && (flow.TimeWait == 0 || o.Elsewhere != nil)
-}
-
 func hasTimers(o *holdfastv1.Operator) bool {
 	return slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Kind == holdfastv1.StateKind_STATE_KIND_TIMERS })
 }
@@ -455,7 +480,7 @@ func maxIdleLag(s *holdfastv1.JobSpec) time.Duration {
 }
 
 func needsDataTime(o *holdfastv1.Operator) bool {
-	return ClosesByEventTime(o) || o.Hold != nil || completesPartitions(o) || expiresRows(o)
+	return ClosesByEventTime(o) || o.WaitsForData || o.Hold != nil || completesPartitions(o) || expiresRows(o)
 }
 
 // expiresRows reports whether an operator belongs to a SQL query, and drops its state by event time.

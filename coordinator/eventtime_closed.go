@@ -28,11 +28,52 @@ func (view *View) closedWindows(j jobState, c *holdfastv1.Checkpoint) (out []*ho
 			closed.ThroughMs, closed.UnstampedThroughMs = givenUpThrough(j, times, o), unstampedThrough(j, o.Uid)
 		}
 		closed.JumpedToMs = jumpedTo(j, c, o.Uid, o.Definition.Withdraws && ClosesByEventTime(o) && view.Has(feature.QuietJumps))
-		if timed || closed.EndedThroughMs != nil || closed.JumpedToMs != nil {
+		if o.WaitsForData {
+			closed.OwnWatermarkMs = new(ownWatermark(j, c, times, o.Uid))
+		}
+		if timed || closed.EndedThroughMs != nil || closed.JumpedToMs != nil || o.WaitsForData {
 			out = append(out, closed)
 		}
 	}
 	return out
+}
+
+// ownWatermark returns the watermark that an operator which waits for the data has at a checkpoint.
+func ownWatermark(j jobState, c *holdfastv1.Checkpoint, times []*internalv1.RestoredTime, uid string) int64 {
+	inherited, _ := inheritedWatermark(j, uid)
+	_, data := passedTimes(&internalv1.Restore{Times: times}, []string{uid})
+	reached := max(inherited, watermarkAt(j.Spec, uid, data))
+	for _, v := range j.Vertices {
+		if kept, _ := keptAtEnd(c, v.OperatorUid); kept != nil && slices.Contains(v.Chain, uid) { // the end of the input has fired its timers
+			reached = max(reached, *kept)
+		}
+	}
+	return reached
+}
+
+// watermarkAt returns the watermark that a data time gives an operator which waits for the data.
+func watermarkAt(s *holdfastv1.JobSpec, uid string, data int64) int64 {
+	lag := resultflow.Of(s)[uid].WatermarkLag()
+	return max(data, math.MinInt64+lag) - lag
+}
+
+// inheritedWatermark returns the watermark that an operator had in the snapshot from which a job began, and whether the operator waited
+// for the data then. If it did not, the clock may have closed windows that data time has yet to reach. These stay closed (rule T13).
+func inheritedWatermark(j jobState, uid string) (watermark int64, waited bool) {
+	if j.Restore == nil {
+		return math.MinInt64, false
+	}
+	watermark, _ = passedTimes(j.Restore, []string{uid})
+	for _, c := range j.Restore.ClosedWindows {
+		switch {
+		case c.OperatorUid != uid:
+		case c.OwnWatermarkMs != nil:
+			return *c.OwnWatermarkMs, true
+		case c.JumpedToMs != nil:
+			watermark = max(watermark, *c.JumpedToMs)
+		}
+	}
+	return watermark, false
 }
 
 // givenUpThrough returns the last millisecond of the newest window that an operator has discarded.
@@ -183,9 +224,15 @@ func (t *RestoredTime) describeJoins(j jobState, chain []string) {
 // reopenWindows forgets which windows a job had discarded before it started. reopenWindows is called when a source is moved, since
 // the records that are read again would otherwise be late.
 func reopenWindows(j jobState) {
-	if len(j.Restore.GetClosedWindows()) > 0 {
+	var reopened []*holdfastv1.ClosedWindows
+	for _, o := range j.Spec.Operators {
+		if o.WaitsForData && ClosesByEventTime(o) && j.Restore != nil { // it would otherwise keep its inherited watermark
+			reopened = append(reopened, &holdfastv1.ClosedWindows{OperatorUid: o.Uid, ThroughMs: math.MinInt64, OwnWatermarkMs: new(int64(math.MinInt64))})
+		}
+	}
+	if len(j.Restore.GetClosedWindows())+len(reopened) > 0 {
 		j.Restore = proto.CloneOf(j.Restore)
-		j.Restore.ClosedWindows = nil
+		j.Restore.ClosedWindows = reopened
 	}
 }
 

@@ -49,7 +49,7 @@ func (view *View) CheckDrained(jobID string) *holdfastv1.Error {
 		return nil
 	}
 	for _, o := range j.Spec.Operators {
-		if !HasOwnTimers(o) && !closedForGood(j, c, o) {
+		if !resultflow.HasOwnTimers(o) && !closedForGood(j, c, o) {
 			continue
 		}
 		return Failure(holdfastv1.ErrorReason_ERROR_REASON_STATE_INCOMPATIBLE, fmt.Sprintf("job %q was stopped with --drain, which has fired the "+

@@ -11,20 +11,19 @@ import (
 	"github.com/holdfast-io/holdfast/internal/engine/statecodec"
 )
 
-// Final delays each value until the value can no longer change, and then emits it once. Put Final before anything that acts on the
-// result of a window or a join, such as an alert.
+// Final delays each value until the value can no longer change, and then emits it once.
 //
-// A result is provisional as long as later records may still change it. This happens, for example, when the clock closes a window
-// during a pause in the input. Final holds such a value for as long as necessary, and drops any value that is withdrawn. At the end
-// of the input, Final emits all remaining values. Final stores the delayed values as state: [ValueStateDescriptor] lists the types
-// that T may be.
-//
-// Time waits too: the event-time timers of the functions after Final fire only when newer records have arrived, so a pause of the input
-// raises no false alarm. For that purpose Final may also follow a source.
+// Results for a consumer that cannot take them back wait for the data by default. Use Final to wait for the end of a window's allowed
+// lateness or early results too, or on one branch of a window whose other branch, such as an upsert table, should follow the clock.
+// Final holds a provisional value for as long as necessary, and drops any value that is withdrawn. At the end of the input, it emits
+// all remaining values. It stores the delayed values as state: [ValueStateDescriptor] lists the types that T may be.
 func Final[T any](s *DataStream[T], uid string) *DataStream[T] { return FinalWithin(s, uid, 0) }
 
-// FinalWithin is like [Final], but holds a value for at most longestWait. If the result changes after that, its new version is
-// emitted too, and the job reports the late change. A longestWait of 0 means no limit.
+// FinalWithin is like [Final], but holds a value for at most longestWait after the clock has closed its window. So the last window of a
+// silent input has a result. If the result changes after that, its new version is emitted too, and the job reports the late change.
+//
+// The event-time timers of the functions after FinalWithin wait for the data for longestWait too. For that purpose it may also follow a
+// source. A longestWait of 0 means no limit.
 func FinalWithin[T any](s *DataStream[T], uid string, longestWait time.Duration) *DataStream[T] {
 	codec := func(op *chain.Operator) (statecodec.Codec[T], error) {
 		return state.CodecOf[T](op, "of its held values", 0, nil)
@@ -32,8 +31,9 @@ func FinalWithin[T any](s *DataStream[T], uid string, longestWait time.Duration)
 	return &DataStream[T]{provisional.Final(s.stream, uid, longestWait, codec)}
 }
 
-// WithRevisions lets the keyed functions, asynchronous calls and count windows that read a stream get each version of a result at once.
-// By default they get each result of a window or a join once: when it can no longer change, or after the max idle lag.
+// WithRevisions asks for the results of a window or a join as soon as the clock closes it, and again whenever they change. By default, Kafka,
+// keyed functions and other consumers that cannot take a result back get it once, when records show that it is complete. If the window has
+// another such consumer, put [Final] before that one. Files and tables without a key always wait.
 //
 // A function whose input is a struct of your own with a [Revision] field gets revisions without asking.
 func WithRevisions[T any](s *DataStream[T]) *DataStream[T] {
@@ -54,7 +54,7 @@ func heldInput[T any](in chain.Input[T], uid string) chain.Input[T] {
 		return provisional.BeforeFunction(in, uid, func(v *T) { any(v).(markedResult).unmark() })
 	}
 	if hasRevisionField(reflect.TypeFor[T]()) {
-		return in
+		return &chain.KeyedStream[[]byte, T]{Base: in.DataStream().WithRevisions(), By: in.Keying()}
 	}
 	return provisional.BeforeFunction(in, uid, nil)
 }

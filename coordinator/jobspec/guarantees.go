@@ -28,15 +28,11 @@ type limit struct {
 // output nothing reads, such as print, counts as a sink.
 func Guarantees(s *holdfastv1.JobSpec) (all []*holdfastv1.SinkGuarantee) {
 	f, caveats := newFlow(s), caveatsOf(s)
-	warnings := timingWarnings(s)
 	for _, o := range s.GetOperators() {
 		if o.Sink != nil || !f.read[o.Uid] && o.Source == nil && o.BuiltIn == nil {
 			g := guaranteeOf(o.Uid, f.limits(o))
 			for _, c := range caveats[o.Uid] {
 				g.Text += ". " + c.String()
-			}
-			for _, warning := range warnings[o.Uid] {
-				g.Text += ". " + warning
 			}
 			all = append(all, g)
 		}

@@ -26,9 +26,14 @@ const (
 	Holding
 	// Upserting sinks write rows by their keys.
 	Upserting
+	// Printing sinks write lines for people, and mark revisions.
+	Printing
 	// DeadLetters is the role of a sink that gets the failed records of its input, and none of its results.
 	DeadLetters
 )
+
+// PrintName is the name that clients give to a sink that prints.
+const PrintName = "Sink: Print"
 
 // Forever is the length of a wait without a limit.
 const Forever int64 = math.MaxInt64
@@ -51,8 +56,8 @@ type Operator struct {
 	Lag, OwnLag int64
 	// LongestWait is how long a Holding operator keeps a value at most, in ms.
 	LongestWait int64
-	// TimeWait is how long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold is upstream.
-	TimeWait int64
+	// timeWait is the longest wait of any final() upstream, or 0 if there is none.
+	timeWait int64
 
 	// Stamps is set if a consumer needs the stamps of the operator's results.
 	Stamps bool
@@ -62,13 +67,33 @@ type Operator struct {
 	ReachesUpserts bool
 	// Revocable is for how many ms after a result was emitted all consumers can still take it back.
 	Revocable int64
+	// WaitsForData is set for a window, a join or a built-in operator whose results the clock must not make due.
+	WaitsForData bool
+	// clock is the verdict of the operator's consumers.
+	clock verdict
 }
+
+// verdict says what consumers make of results that the clock has made due. The highest verdict counts.
+type verdict uint8
+
+const (
+	// unread results have no consumer. The function that makes them may have effects, so they count as refused.
+	unread verdict = iota
+	// tolerated results wait until they are final.
+	tolerated
+	// wanted results can be replaced, or the program has asked for them.
+	wanted
+	// refused results could not be taken back.
+	refused
+)
 
 // Input is an edge that leads to an operator.
 type Input struct {
 	From *Operator
 	// Side is set for a side output, and Table for the table of a join.
 	Side, Table bool
+	// Revisions is set if the program has asked for each version of a result.
+	Revisions bool
 	// Provisional is set by [Operator.Plan] if the edge can carry provisional values. Stamped is set by [Route] if it has to carry
 	// their stamps.
 	Provisional, Stamped bool
@@ -77,8 +102,6 @@ type Input struct {
 // Settings are the settings of a job on which the flow depends.
 type Settings struct {
 	StrictTime bool
-	// MaxIdleLag is 0 for the default.
-	MaxIdleLag time.Duration
 }
 
 // DefaultMaxIdleLag is the default of pipeline.max-idle-lag.
@@ -86,21 +109,21 @@ const DefaultMaxIdleLag = 5 * time.Minute
 
 // Plan works out what reaches the operator. Its inputs must have been planned.
 func (o *Operator) Plan(s Settings) {
-	o.TimeWait = 0
+	o.timeWait = 0
 	for i := range o.Inputs {
 		in := &o.Inputs[i]
 		in.Provisional = in.From.EmitsProvisional(in.Side)
 		if !in.Table || !o.is(holdfastv1.OperatorKind_OPERATOR_KIND_TABLE_JOIN) { // such a table holds back no time
 			o.Lag = max(o.Lag, min(in.From.Lag+in.From.OwnLag, MaxLag))
-			o.TimeWait = max(o.TimeWait, in.From.TimeWait)
+			o.timeWait = max(o.timeWait, in.From.timeWait)
 		}
 	}
 	if o.Follows != nil {
-		o.Lag, o.TimeWait = o.Follows.Lag, o.Follows.TimeWait
+		o.Lag, o.timeWait = o.Follows.Lag, o.Follows.timeWait
 	}
 	o.planOwnLag(s)
 	if o.Role == Holding {
-		o.planWait(s)
+		o.planWait()
 	}
 }
 
@@ -111,23 +134,35 @@ func (o *Operator) planOwnLag(s Settings) {
 	}
 }
 
-func (o *Operator) planWait(s Settings) {
+func (o *Operator) planWait() {
 	o.LongestWait = cmp.Or(int64(min(o.Hold.GetLongestWaitMs(), MaxLag)), Forever)
-	if o.Hold.GetImplicit() {
-		o.LongestWait = cmp.Or(s.MaxIdleLag, DefaultMaxIdleLag).Milliseconds()
-	}
-	if o.Hold != nil && (!o.Hold.GetImplicit() || !s.StrictTime) {
-		o.TimeWait = max(o.TimeWait, o.LongestWait)
+	if o.Hold != nil && !o.Hold.GetImplicit() {
+		o.timeWait = max(o.timeWait, o.LongestWait)
 	}
 }
 
+// TimeWait returns how long the watermark of a function waits for the data at most, in ms. It returns 0 if it does not wait.
+func (o *Operator) TimeWait(s Settings) int64 {
+	if s.StrictTime {
+		return o.timeWait
+	}
+	return cmp.Or(o.timeWait, Forever)
+}
+
+// WatermarkLag returns how far the watermark of an operator that waits for the data trails the data time of its subtask, in ms. A
+// session ends only once no value can join it.
+func (o *Operator) WatermarkLag() int64 {
+	return o.Lag + o.OwnLag - int64(min(o.Definition.GetAllowedLatenessMs(), MaxLag))
+}
+
 // Route works out what the consumers of each operator need. The operators must be planned, and each must come after its inputs.
-func Route(operators []*Operator) {
+func Route(operators []*Operator, s Settings) {
 	consumed := map[*Operator]bool{}
 	for _, o := range slices.Backward(operators) {
 		if o.Role == DeadLetters {
 			continue
 		}
+		o.WaitsForData = !s.StrictTime && UsesEventTime(o.Definition) && o.EmitsProvisional(false) && o.clock != wanted
 		o.EndsInUpserts = o.Role == Upserting || o.EndsInUpserts && o.withdrawsOwnOutput()
 		for i := range o.Inputs {
 			in := &o.Inputs[i]
@@ -142,8 +177,24 @@ func Route(operators []*Operator) {
 			from.EndsInUpserts = from.EndsInUpserts && o.EndsInUpserts
 			from.ReachesUpserts = from.ReachesUpserts || o.Role == Upserting || o.ReachesUpserts && (o.Role == Holding || o.PassesOn(in))
 			from.Revocable = min(from.Revocable, o.inputRevocable())
+			if in.Provisional {
+				from.clock = max(from.clock, o.verdictOn(in))
+			}
 		}
 	}
+}
+
+// verdictOn returns what the operator makes of an input's results if the clock has made them due.
+func (o *Operator) verdictOn(in *Input) verdict {
+	switch {
+	case in.Revisions, o.Role == Upserting, o.Role == Printing, o.Hold.GetLongestWaitMs() > 0:
+		return wanted
+	case o.Role == Holding && !o.Hold.GetImplicit(), o.HasEventWindows() && o.WaitsForData:
+		return tolerated
+	case o.PassesOn(in), UsesEventTime(o.Definition):
+		return cmp.Or(o.clock, refused)
+	}
+	return refused
 }
 
 // withdrawsOwnOutput reports whether a withdrawn input makes the operator withdraw what it has emitted for that input.

@@ -3,7 +3,6 @@ package resultflow
 import (
 	"slices"
 	"strings"
-	"time"
 
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/traits"
@@ -18,10 +17,7 @@ const deadLetterSuffix = "-dead-letters"
 // Of returns the planned and routed operators of a job, by uid. A specification does not say which edges are side outputs, or which
 // functions are asynchronous, so more values may seem provisional than are.
 func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
-	settings := Settings{
-		StrictTime: spec.GetStrictTime(),
-		MaxIdleLag: time.Duration(spec.GetMaxIdleLagMs()) * time.Millisecond,
-	}
+	settings := Settings{StrictTime: spec.GetStrictTime()}
 	byUID := make(map[string]*Operator, len(spec.GetOperators()))
 	all := make([]*Operator, 0, len(spec.GetOperators()))
 	for _, given := range spec.GetOperators() {
@@ -35,13 +31,24 @@ func Of(spec *holdfastv1.JobSpec) map[string]*Operator {
 		byUID[given.Uid] = o
 		all = append(all, o)
 	}
-	Route(all)
+	Route(all, settings)
+	for _, given := range spec.GetOperators() { // only the program knows where it has asked for revisions
+		byUID[given.Uid].WaitsForData = given.WaitsForData
+	}
 	return byUID
 }
 
 // Withdraws reports whether a job withdraws provisional results.
 func Withdraws(spec *holdfastv1.JobSpec) bool {
 	return slices.ContainsFunc(spec.GetOperators(), func(o *holdfastv1.Operator) bool { return o.Definition.GetWithdraws() || o.Hold != nil })
+}
+
+// HasOwnTimers reports whether an operator is a user function with event-time timers.
+func HasOwnTimers(o *holdfastv1.Operator) bool {
+	has := func(name string) bool {
+		return slices.ContainsFunc(o.States, func(s *holdfastv1.StateDescriptor) bool { return s.Name == name })
+	}
+	return o.Definition == nil && has("$event-time") && !has("$data-time")
 }
 
 func roleOf(o *holdfastv1.Operator) Role {
@@ -54,10 +61,12 @@ func roleOf(o *holdfastv1.Operator) Role {
 		return Defined
 	case o.Hold != nil || slices.ContainsFunc(o.States, func(d *holdfastv1.StateDescriptor) bool { return d.GetName() == InputsState }):
 		return Holding
-	case o.Sink == nil && o.Source == nil && len(o.States)+len(o.OperatorStates) == 0:
-		return Stateless
+	case o.Sink != nil || o.Source != nil || len(o.States)+len(o.OperatorStates) > 0:
+		return Opaque
+	case o.Name == PrintName:
+		return Printing
 	}
-	return Opaque
+	return Stateless
 }
 
 // Foreign returns the flow of a built-in operator that the nodes run for a program's own engine. Only that program knows which edges need
@@ -66,6 +75,7 @@ func Foreign(job *holdfastv1.JobSpec, given *holdfastv1.Operator, definition *ho
 	o := Operator{Role: Defined, Definition: definition, Stamps: true, Lag: int64(min(given.GetDefinition().GetDataTimeLagMs(), MaxLag))}
 	o.Inputs = slices.Repeat([]Input{{Provisional: true, Stamped: true}}, len(given.GetInputs()))
 	o.planOwnLag(Settings{})
+	o.WaitsForData = given.GetWaitsForData()
 	if planned := Of(job)[given.GetUid()]; planned != nil {
 		o.Revocable = planned.Revocable
 	}

@@ -13,9 +13,9 @@ func withoutEditions(spec *holdfastv1.JobSpec, clusterVersion uint32) *holdfastv
 		return coordinator.Failure(holdfastv1.ErrorReason_ERROR_REASON_INVALID_JOB_SPEC, err.Error(), "field", "defaults")
 	}
 	spec.MigratedFrom = ""
-	if !feature.MigratedJobs.EnabledAt(clusterVersion) { // nodes of 0.6.0 would compare the list, and the others would not
+	if !feature.MigratedJobs.EnabledAt(clusterVersion) { // nodes of 0.6.0 would compare the list, and the others would not; nor do they know who waits
 		for _, o := range spec.Operators {
-			o.MigratedProperties = nil
+			o.MigratedProperties, o.WaitsForData = nil, false
 		}
 	}
 	return nil

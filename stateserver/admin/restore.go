@@ -111,7 +111,7 @@ func restoreProgress(to *internalv1.Restore, o *holdfastv1.OperatorSnapshot, eve
 		return
 	}
 	to.ClosedWindows = append(to.ClosedWindows, &holdfastv1.ClosedWindows{
-		OperatorUid: uid, ThroughMs: *o.ClosedThroughMs, JumpedToMs: o.JumpedToMs, UnstampedThroughMs: o.UnstampedThroughMs,
+		OperatorUid: uid, ThroughMs: *o.ClosedThroughMs, JumpedToMs: o.JumpedToMs, UnstampedThroughMs: o.UnstampedThroughMs, OwnWatermarkMs: o.OwnWatermarkMs,
 	})
 	coordinator.NoteUnstamped(to, o.Operator)
 }

@@ -4,13 +4,9 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/holdfast-io/holdfast/coordinator"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
-
-// printName is the name that clients give to a sink that prints. Printed lines are for people, so they may show a guess.
-const printName = "Sink: Print"
 
 // obstacle returns why a job must not guess that its input is complete, or "". One obstacle counts for the whole job, because a
 // rescale may put any of its operators into one chain.
@@ -24,14 +20,18 @@ func obstacle(spec *holdfastv1.JobSpec, flow map[string]*resultflow.Operator, li
 			consumed[in.OperatorUid] = consumed[in.OperatorUid] || flow[o.Uid].Role != resultflow.DeadLetters
 		}
 	}
+	guesses := map[*resultflow.Operator]bool{} // the operators that emit results which the clock has made due
 	for _, o := range spec.Operators {
-		switch op := flow[o.Uid]; {
-		case coordinator.TimersFollowClock(o, op), coordinator.HasOwnTimers(o) && op.TimeWait != resultflow.Forever:
+		op := flow[o.Uid]
+		takesGuess := slices.ContainsFunc(op.Inputs, func(in resultflow.Input) bool { return in.Provisional && guesses[in.From] })
+		guesses[op] = takesGuess && !(op.HasEventWindows() && o.WaitsForData) || resultflow.UsesEventTime(o.Definition) && !o.WaitsForData
+		switch {
+		case resultflow.HasOwnTimers(o) && (!o.WaitsForData || op.TimeWait(resultflow.Settings{}) != resultflow.Forever):
 			return fmt.Sprintf("the timers of %q would fire too", o.Uid)
-		case !op.HasProvisionalInput(), op.Role == resultflow.Upserting, op.Role == resultflow.DeadLetters, o.Name == printName:
+		case !takesGuess, op.Role == resultflow.Upserting, op.Role == resultflow.DeadLetters, op.Role == resultflow.Printing:
 		case !consumed[o.Uid], o.Elsewhere != nil, op.SeesEachVersion(), hasProvisionalNewestRows(op):
 			return fmt.Sprintf("%q could not take them back", o.Uid)
-		case op.Role == resultflow.Holding && (op.Hold == nil || op.LongestWait != resultflow.Forever):
+		case op.Role == resultflow.Holding && (op.Hold == nil || op.Hold.Implicit || op.LongestWait != resultflow.Forever):
 			return fmt.Sprintf("%q would pass them on after its longest wait", o.Uid)
 		case op.TakesWithdrawals() && limitedState: // without room, the operator would take the guess as final
 			return fmt.Sprintf("%q would have to keep them in a state of limited size (unlike with state.backend.type: rocksdb)", o.Uid)

@@ -53,7 +53,7 @@ func NewFinder(spec *holdfastv1.JobSpec, chain []string, limitedState bool) *Fin
 			f.clockLag = max(f.clockLag, int64(w.QuietMs+w.MaxOutOfOrdernessMs))
 		}
 		op := delayOf(o)
-		op.watched = slices.Contains(chain, o.Uid) && coordinator.ClosesByEventTime(o) && flow[o.Uid].EmitsProvisional(false)
+		op.watched = slices.Contains(chain, o.Uid) && coordinator.ClosesByEventTime(o) && !o.WaitsForData && flow[o.Uid].EmitsProvisional(false)
 		for _, in := range o.Inputs {
 			op.inputs = append(op.inputs, indexes[in.OperatorUid])
 		}

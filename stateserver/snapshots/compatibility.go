@@ -12,6 +12,7 @@ import (
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
 	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 	"github.com/holdfast-io/holdfast/stateserver/storage"
 	"github.com/holdfast-io/holdfast/stateserver/storage/metadata"
 )
@@ -132,7 +133,7 @@ func checkOperator(old *holdfastv1.OperatorSnapshot, now *holdfastv1.Operator, a
 		case now.Definition != nil && old.Operator.GetDefinition() != nil && d.GetKind() == holdfastv1.StateKind_STATE_KIND_TIMERS:
 			// The job may omit these timers. The operator's windows are unchanged, so there are only two cases: the timers served
 			// early results, or the client that took the snapshot declared the timers but never used them.
-		case d.GetName() == coordinator.WaitingForTimers && !coordinator.HasOwnTimers(now):
+		case d.GetName() == coordinator.WaitingForTimers && !resultflow.HasOwnTimers(now):
 			// This state belongs to the timers, which are checked separately.
 		case !allow && hasState(old):
 			return false, nonRestored(fmt.Sprintf("the snapshot has the state %q of operator %q, which the job does not declare", d.GetName(), uid), "operator_uid", uid, "state_name", d.GetName())

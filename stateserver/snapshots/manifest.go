@@ -43,7 +43,7 @@ func manifestOf(snap *coordinator.Snapshot, to Target) *holdfastv1.CheckpointMet
 		}
 		if i := slices.IndexFunc(snap.ClosedWindows, func(c *holdfastv1.ClosedWindows) bool { return c.OperatorUid == o.Uid }); i >= 0 {
 			op.ClosedThroughMs, op.UnstampedThroughMs = new(snap.ClosedWindows[i].ThroughMs), snap.ClosedWindows[i].UnstampedThroughMs
-			op.JumpedToMs = snap.ClosedWindows[i].JumpedToMs
+			op.JumpedToMs, op.OwnWatermarkMs = snap.ClosedWindows[i].JumpedToMs, snap.ClosedWindows[i].OwnWatermarkMs
 		}
 		m.Operators = append(m.Operators, op)
 	}

@@ -59,8 +59,8 @@ type heldTime struct {
 	room revisionRoom
 	// `end` holds the chain's behaviour at the end of the input, and information about earlier runs that ended.
 	end inputEnd
-	// `early` detects timers that the clock has fired too early.
-	early earlyTimers
+	// `silence` tells the program which split its results wait for.
+	silence silenceNotice
 	// `jump` moves the client's watermark past the results that `overdue` finds. No other mark in this struct includes the jump.
 	jump    watermark.Jump
 	overdue *overdue.Finder
@@ -84,7 +84,7 @@ func (x *session) beginTime(f facts) {
 		return
 	}
 	from := watermark.Mark{Time: f.time.Watermark}.WithDataTime(f.time.DataTime)
-	t := &heldTime{x: x, told: watermark.Start, resumed: x.hold.source.resumed, cutAt: from, strategy: f.watermarks, room: newRevisionRoom(x, f.assign)}
+	t := &heldTime{x: x, told: watermark.Start, resumed: x.hold.source.resumed, cutAt: from, strategy: f.watermarks, room: newRevisionRoom(x, f)}
 	t.ordered.atEnd, t.passed, t.followed = watermark.None, watermark.Start, f.followed
 	t.passedBefore = watermark.Mark{Time: f.time.PassedWatermark}.WithDataTime(f.time.PassedDataTime)
 	t.hasDataTime, t.end = f.time.MaxIdleLag > 0, newInputEnd(f)
@@ -96,7 +96,7 @@ func (x *session) beginTime(f facts) {
 		x.hold.edges.port.TimeFrom(from)
 		return
 	}
-	t.source, t.told.Loading, t.early = watermark.NewSource(strategyOf(f), from), f.assign.LoadsTable, newEarlyTimers(f, t.resumed)
+	t.source, t.told.Loading, t.silence = watermark.NewSource(strategyOf(f), from), f.assign.LoadsTable, newSilenceNotice(f)
 	for i, newest := range f.time.Newest {
 		t.source.Restore(newest, f.time.Shown[i], x.node.Now())
 	}
@@ -190,7 +190,6 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 		if s.DataTimestampMs != nil {
 			p.Shown = min(*s.DataTimestampMs, p.Newest)
 		}
-		t.noticeEarlyTimers(s.Split, p.Newest)
 		t.source.Told(int(s.Split), p, now)
 	}
 	if f.TimeAtEndMs != nil && t.strategy.GetFollowsSink() != "" {
@@ -223,6 +222,7 @@ func (t *heldTime) tell() {
 	}
 	now := t.x.node.Now()
 	m := t.coverage.mark(t.room.makeRoom(t.source.Mark(now)))
+	t.noticeSilence(m, now)
 	if t.member != nil && m != t.told {
 		t.x.s.sessions.Notify()
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/holdfast-io/holdfast/coordinator"
-	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/watermark"
 )
@@ -32,15 +31,17 @@ type revisionRoom struct {
 	operators []string
 	// hasInputs is set if any of those operators keeps provisional inputs, which need room even if data time does not lag.
 	hasInputs bool
+	// `fixed` is set if data time must not be advanced, because it decides results that cannot be taken back.
+	fixed bool
 	// `floor` is the point to which data time was advanced to make room.
 	floor    int64
 	lookedAt time.Time
 	full     bool
 }
 
-func newRevisionRoom(x *session, a *holdfastv1.Assign) revisionRoom {
-	r := revisionRoom{x: x, floor: watermark.None}
-	for _, s := range a.StateIds {
+func newRevisionRoom(x *session, f facts) revisionRoom {
+	r := revisionRoom{x: x, floor: watermark.None, fixed: f.time.WaitsForData}
+	for _, s := range f.assign.StateIds {
 		r.hasInputs = r.hasInputs || s.StateName == coordinator.ProvisionalInputs
 		if s.StateName == coordinator.DataTimers {
 			r.operators = append(r.operators, s.OperatorUid)
@@ -94,7 +95,7 @@ func (r *revisionRoom) nearlyFull(operators []string) (full bool) {
 // giveUp moves data time up to the watermark `to`, which discards closed windows, and reports the reason. It does nothing after the
 // end of the input, when the state cannot grow.
 func (r *revisionRoom) giveUp(to watermark.Mark, why string) {
-	if len(r.operators) == 0 || to.DataTime() == to.Time || to.Time == watermark.End {
+	if r.fixed || len(r.operators) == 0 || to.DataTime() == to.Time || to.Time == watermark.End {
 		return
 	}
 	r.floor = max(r.floor, to.Time)

@@ -1,6 +1,7 @@
 package watermark
 
 import (
+	"slices"
 	"time"
 )
 
@@ -248,6 +249,18 @@ func (s *Source) HeldBackBy() int { return s.least.HeldBackBy() }
 
 // DataTimeHeldBackBy is like HeldBackBy for data time. It returns -1 unless data time is behind the watermark.
 func (s *Source) DataTimeHeldBackBy() int { return s.least.DataTimeHeldBackBy() }
+
+// Silent returns an idle split that kept data time behind the watermark at the last call of Mark, or -1. If the source is not alone, and
+// all its splits are idle, it also returns a split that has had no record, because that split holds back the data time of the others.
+func (s *Source) Silent(now time.Time, alone bool) int {
+	if i := s.DataTimeHeldBackBy(); i >= 0 && s.splits[i].idle(s.strategy, now) {
+		return i
+	}
+	if alone || !s.idle(now) {
+		return -1
+	}
+	return slices.IndexFunc(s.splits, func(x split) bool { return x.newest == None && !x.vacant })
+}
 
 // Next returns how soon the mark may change without any new progress, or 0 if the mark will not change.
 func (s *Source) Next(now time.Time) (wait time.Duration) {

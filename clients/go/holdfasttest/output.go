@@ -27,6 +27,9 @@ func NewOutput[T any](test *Test, s holdfast.Stream[T]) *Output[T] {
 	test.building("NewOutput")
 	out := &Output[T]{test: test}
 	test.taps++
+	if plain, ok := s.(*holdfast.DataStream[T]); ok {
+		s = holdfast.WithRevisions(plain)
+	}
 	holdfast.Map(s, fmt.Sprintf("holdfasttest-output-%d", test.taps), &tap[T]{out: out})
 	return out
 }

@@ -49,8 +49,8 @@ func newState(spec *holdfastv1.JobSpec) *state {
 				case "$data-time":
 					s.timers[id], s.lags[id] = dataTime, flow[o.GetUid()].Lag
 				default:
-					if f := flow[o.GetUid()]; f.TimeWait > 0 && f.Role == resultflow.Opaque {
-						s.lags[id] = f.Lag
+					if f := flow[o.GetUid()]; f.WaitsForData || f.Role == resultflow.Opaque && f.TimeWait(resultflow.Settings{StrictTime: spec.GetStrictTime()}) > 0 {
+						s.lags[id] = f.WatermarkLag()
 					}
 				}
 			}

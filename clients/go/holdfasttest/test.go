@@ -120,9 +120,9 @@ func (test *Test) Watermark(time int64) {
 	test.start().watermark(time, time)
 }
 
-// Quiet advances the watermark as a cluster's clock does when no records arrive. Windows close as with [Test.Watermark], but a
-// value that arrives later for such a window revises the window's result. Revisions stop once Watermark is called with a later
-// time.
+// Quiet advances the watermark as a cluster's clock does when no records arrive. It fires no timers. It closes the windows whose
+// results can be replaced, as those of an [Output] can. A value that arrives later for such a window revises the window's result.
+// Revisions stop once [Test.Watermark] is called with a later time.
 func (test *Test) Quiet(time int64) {
 	test.t.Helper()
 	n := test.start()

@@ -22,7 +22,7 @@ from .engine.chain.graph import KEYED, Graph, Input, Node, check_parallelism, fo
 from .engine.chain.lanes import lane_after, lane_as_sent
 from .engine.chain.nodeoperators import BuiltInCall, add_built_in
 from .engine.chain.operators import Operator
-from .engine.chain.resultflow import comes_in_order, is_provisional, needs_hold, plan
+from .engine.chain.resultflow import PRINT_NAME, comes_in_order, is_provisional, needs_hold, plan
 from .engine.chain.shortcuts import shortcuts_of
 from .engine.chain.stages import Stage
 from .engine.chain.streamtypes import as_dataclass, check_field, result_of, result_of_join, table_row
@@ -208,28 +208,28 @@ class DataStream:
         return self
 
     def final(self, longest_wait: Duration | None = None, uid: str = "") -> DataStream:
-        """Delays each value until the value can no longer change, and then emits it once. Put `final` before anything that acts
-        on the result of a window or a join, such as an alert.
+        """Delays each value until the value can no longer change, and then emits it once.
 
-        A result is provisional as long as later records may still change it. This happens, for example, when the clock closes a
-        window during a pause in the input. `final` holds such a value for as long as necessary, and drops any value that is
-        withdrawn. After `longest_wait`, a value is emitted anyway. If the result changes later, the new version is emitted too,
-        and the job reports the late change. At the end of the input, `final` emits all remaining values. Values are held as
-        pickles, unless `returns` has declared their type.
+        Results for a consumer that cannot take them back wait for the data by default. Use `final` to wait for the end of a
+        window's allowed lateness or early results too, or on one branch of a window whose other branch, such as an upsert table,
+        should follow the clock. `final` drops any value that is withdrawn, and emits all remaining values at the end of the input.
+        Values are held as pickles, unless `returns` has declared their type.
 
-        Time waits too: the watermark of the functions after `final` follows the records and not the clock, for up to
-        `longest_wait`. So their timers raise no false alarm when the input pauses. For that, `final` may follow a source."""
+        With `longest_wait`, a value is emitted that long after the clock has closed its window, so the last window of a silent
+        input has a result. If the result changes later, the new version is emitted too, and the job reports the late change. The
+        event-time timers of the functions after `final` then wait for the data only that long. For that, it may follow a source."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
         final = self._hold(FastHold(self._stored_form()), uid, wait)
         final._node.row_type = self._type()
         return final
 
     def with_revisions(self: _Stream) -> _Stream:
-        """Returns this stream for a keyed function, an asynchronous call or a count window that wants each version of a result at
-        once, such as one that reads `TimeWindow.is_revision`. The request lasts through `key_by` and stateless functions.
+        """Asks for the results of a window or a join as soon as the clock closes it, and again whenever they change. The request
+        lasts through `key_by` and stateless functions.
 
-        Without it, these operators get each result of a window or a join once, when it is final or has waited for the job's max
-        idle lag. Early results, and those within the allowed lateness, never wait."""
+        Without it, Kafka, keyed functions and other consumers that cannot take a result back get it once, when records show that
+        it is complete. If the window has another such consumer, put `final` before that one. Files and tables without a key always
+        wait. Early results, and those within the allowed lateness, never wait."""
         stream = copy(self)
         stream._inputs = [replace(given, revisions=True) for given in self._inputs]
         return stream
@@ -358,7 +358,7 @@ class DataStream:
     def print(self, file: TextIO | None = None) -> DataStreamSink:
         """Writes each value as a line, to standard output by default. With checkpoints, lines are written at once, so a restart
         may repeat lines. Without checkpoints, a line is written once the state changes that led to it are durable."""
-        node = Node(self._env.free_uid(f"{self._node.uid}-print"), "Sink: Print")
+        node = Node(self._env.free_uid(f"{self._node.uid}-print"), PRINT_NAME)
         return self._sink(node, lambda _: Lines(node.uid, file))
 
     def sink_to(self, sink: Any, serializer: Callable[[Any], Any] | None = None, uid: str = "") -> DataStreamSink:
@@ -368,8 +368,8 @@ class DataStream:
         ProducerRecord. In a job with event time, a record gets the timestamp of its value unless the serializer sets one. Files,
         tables and topics with a format take dataclasses and dicts as rows, and need no serializer.
 
-        A PostgresSink with a key deletes the rows of results that are withdrawn. Files and tables without a key receive a
-        provisional result only once it is final, as if `final` were applied with the job's max idle lag as the longest wait.
+        A PostgresSink with a key deletes the rows of results that are withdrawn. Other sinks get the result of a window or a
+        join when records show that it is complete.
 
         The default uid is "sink" for Kafka. For other sinks, the default is derived from the name of the table or directory."""
         if not hasattr(sink, "output"):

@@ -164,7 +164,7 @@ class StreamExecutionEnvironment(Settings):
         settle(self._nodes, self._policies().sends_letters())
         settle_built_ins(self._nodes)
         align(self._nodes, self._parallelism)
-        settle_holds(self._nodes, self._max_idle_lag, self.free_uid)
+        settle_holds(self._nodes, self.free_uid)
         nodes = [*self._nodes, *(self._letter_sinks(self._policies()) if letter_sinks else ())]
         uids = [node.uid for node in nodes]
         if again := {uid for uid in uids if uids.count(uid) > 1}:
@@ -173,11 +173,12 @@ class StreamExecutionEnvironment(Settings):
             raise JobProgramError("the job has no source")
         operators = [node.spec(self._parallelism, self._max_parallelism, self.strict_time) for node in nodes]
         spec = job.JobSpec(name=name, operators=operators)
-        resultflow.route(self._nodes)
+        resultflow.route(self._nodes, self.strict_time)
         for node, operator in zip(nodes, spec.operators, strict=True):
             operator.auto_parallelism = self._auto and not node.parallelism
         told = strategies(self._nodes, self._checkpoint.interval_ms)
         tell_time(self._nodes, spec.operators, heads(self._nodes, self._parallelism), told)
+        resultflow.mark_waits(self._nodes, spec, self.strict_time)
         self.complete(spec)
         check_topics(nodes, spec.operators)
         return spec
@@ -224,8 +225,6 @@ class StreamExecutionEnvironment(Settings):
         while self._notes:
             log.warning("%s", self._notes.pop(0))
         spec = self.job_spec(name)
-        if notice := resultflow.notice(self._nodes, self.strict_time):
-            log.warning("%s", notice)
         nodes, policies = {node.uid: node for node in self._nodes}, self._policies()
         letter_sinks = self._letter_sinks(policies)
 

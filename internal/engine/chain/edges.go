@@ -48,6 +48,8 @@ type Edge struct {
 	// Table is set if the edge carries the table of a join.
 	Table     bool
 	functions []holdfastv1.FunctionKind
+	// revisions is set if the program has asked for each version of a result.
+	revisions bool
 	// side is set if the edge carries a side output.
 	side bool
 	// Receive builds the function that receives the edge's records from other subtasks. `check` reports whether the record type can
@@ -73,7 +75,7 @@ func AddInput[T any](s Input[T], n *Node, open opener[T]) {
 		open = OpenOnce(n, open)
 	}
 	for _, p := range parts {
-		in := Edge{From: p.out.Node, side: p.out.side, functions: p.out.Functions, partitioning: p.partitioning, check: func() error {
+		in := Edge{From: p.out.Node, side: p.out.side, revisions: p.revisions, functions: p.out.Functions, partitioning: p.partitioning, check: func() error {
 			_, err := p.out.Codec()
 			return err
 		}, Show: func(value []byte) any {

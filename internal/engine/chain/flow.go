@@ -1,9 +1,9 @@
 package chain
 
 import (
-	"fmt"
 	"slices"
 
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
@@ -19,6 +19,8 @@ func (n *Node) role() resultflow.Role {
 		return resultflow.DeadLetters
 	case n.upserts():
 		return resultflow.Upserting
+	case n.Prints():
+		return resultflow.Printing
 	case len(n.Inputs) > 0 && !n.Keyed() && !n.Opaque && n.Sink == nil && n.Elsewhere == nil && !n.Attached:
 		return resultflow.Stateless
 	}
@@ -32,7 +34,7 @@ func (n *Node) upserts() bool { return !n.takesLetters() && hasKey(n.SinkConnect
 func (g *Graph) planFlow(n *Node) {
 	n.Flow = resultflow.Operator{Role: n.role(), Definition: n.Definition(), Hold: n.hold()}
 	for _, in := range n.Inputs {
-		n.Flow.Inputs = append(n.Flow.Inputs, resultflow.Input{From: &in.From.Flow, Side: in.side, Table: in.Table})
+		n.Flow.Inputs = append(n.Flow.Inputs, resultflow.Input{From: &in.From.Flow, Side: in.side, Table: in.Table, Revisions: in.revisions})
 	}
 	if n.Source != nil && n.Source.FollowsSink != "" {
 		if i := slices.IndexFunc(g.Nodes, func(sink *Node) bool { return sink.UID == n.Source.FollowsSink }); i >= 0 {
@@ -43,7 +45,7 @@ func (g *Graph) planFlow(n *Node) {
 }
 
 func (g *Graph) flowSettings() resultflow.Settings {
-	return resultflow.Settings{StrictTime: g.StrictTime, MaxIdleLag: g.MaxIdleLag}
+	return resultflow.Settings{StrictTime: g.StrictTime}
 }
 
 // planWithdrawals plans the flow of an operator, and completes the settings that follow from it.
@@ -68,12 +70,16 @@ func (n *Node) keyGroups() int {
 	return n.Inputs[0].From.keyGroups()
 }
 
-func (g *Graph) routeWithdrawals() {
+// routeWithdrawals works out what the consumers of each operator need, and marks the operators that wait for the data.
+func (g *Graph) routeWithdrawals(described []*holdfastv1.Operator) {
 	operators := make([]*resultflow.Operator, len(g.Nodes))
 	for i, n := range g.Nodes {
 		operators[i] = &n.Flow
 	}
-	resultflow.Route(operators)
+	resultflow.Route(operators, g.flowSettings())
+	for i, o := range described {
+		o.WaitsForData = operators[i].WaitsForData || resultflow.HasOwnTimers(o) && !g.StrictTime
+	}
 }
 
 // dropsStamps reports whether the operator must remove the stamps from an output, because the operator's input can be provisional
@@ -104,17 +110,4 @@ func (s *Stream[T]) MayBeProvisional() bool {
 // HasEarlyResults reports whether any window emits early results.
 func (g *Graph) HasEarlyResults() bool {
 	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Definition().GetEarlyResultsMs() > 0 })
-}
-
-// ProvisionalNotice returns a warning about the first operator that can get provisional results and cannot take them back, or "". In
-// strict time only lateness and early results make results provisional.
-func (g *Graph) ProvisionalNotice() string {
-	for _, n := range g.Nodes {
-		if !n.Flow.SeesEachVersion() || n.Sink != nil || n.wantsRevisions || g.StrictTime && n.Flow.Lag == 0 && !g.HasEarlyResults() {
-			continue
-		}
-		return fmt.Sprintf("operator %q gets results of a window or a join that may be revised later, and sees each version as a new value. "+
-			"To give it each result once, put final() before it", n.UID)
-	}
-	return ""
 }

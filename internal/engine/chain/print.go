@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/probe"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // PrintTo adds a sink that writes each value as a line. w receives whole lines, with at most one Write for each batch of records.
@@ -15,13 +16,18 @@ func (s *Stream[T]) PrintTo(w io.Writer) {
 	if IsNilValue(w) {
 		s.Graph.Problem(errors.New("PrintTo needs a writer"))
 	}
-	n := s.Graph.Add(&Node{UID: s.Graph.FreeUID(s.Parts[0].out.Node.UID + "-print"), Name: "Sink: Print", Ends: true, Sink: &Sink{}})
+	n := s.Graph.Add(&Node{UID: s.Graph.FreeUID(s.Parts[0].out.Node.UID + "-print"), Name: resultflow.PrintName, Ends: true, Sink: &Sink{}})
 	lines := s.Graph.writer(w)
 	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
 		p := &printer[T]{out: &slot.Output{W: lines}, tap: b.Task.Tap(n.UID)}
 		b.Task.Sinks = append(b.Task.Sinks, p.out)
 		return UnkeyedInput(b, direct, p.print), nil
 	})
+}
+
+// Prints reports whether the operator is a sink that prints.
+func (n *Node) Prints() bool {
+	return n.Sink != nil && n.Sink.Connector == nil && n.Name == resultflow.PrintName
 }
 
 // `writer` wraps w so that all sinks that write to w can share it.

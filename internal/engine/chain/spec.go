@@ -140,7 +140,7 @@ func (g *Graph) Describe(jobName string) (operators []*holdfastv1.Operator, _ er
 		operators = append(operators, op)
 	}
 	g.addWatermarks(operators)
-	g.routeWithdrawals()
+	g.routeWithdrawals(operators)
 	return operators, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/workingcopy"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 // Timing holds an operator's watermark and timers, if any, in one attempt.
@@ -52,8 +53,12 @@ func (b *Builder) AddTiming(op *Operator) *Timing {
 	t.Definition = op.Node.Definition()
 	t.OwnLag = op.Node.Flow.OwnLag
 	b.Runtime.AddTimed(&t.Timed, op.UID)
-	if flow := &op.Node.Flow; flow.TimeWait > 0 && !op.BuiltIn {
-		t.WaitForData(flow.Lag, flow.TimeWait)
+	flow := &op.Node.Flow
+	switch wait := flow.TimeWait(resultflow.Settings{StrictTime: b.Runtime.StrictTime()}); {
+	case flow.WaitsForData:
+		t.WaitForData(flow.WatermarkLag(), resultflow.Forever)
+	case wait > 0 && !op.BuiltIn:
+		t.WaitForData(flow.Lag, wait)
 	}
 	return t
 }

@@ -50,9 +50,6 @@ func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
 			o.Schemas = e.schemas[o.Uid]
 		}
 	}
-	if notice := e.ProvisionalNotice(); notice != "" {
-		e.Log.Warn(notice)
-	}
 	return spec, through.Check(e.Graph, spec.Operators)
 }
 

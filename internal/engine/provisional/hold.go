@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
@@ -145,9 +144,6 @@ func (h *Hold[T]) takeProvisional(v T) error {
 		flags = revises
 		h.noticeChange(at)
 	}
-	if flags == 0 {
-		h.noticeMark(at)
-	}
 	if !a.Provisional {
 		return h.passOn(v, at, flags)
 	}
@@ -225,7 +221,8 @@ func (h *Hold[T]) onTimer(f chain.Firing) error {
 	if slices.ContainsFunc(withdrawn, wasEmitted) {
 		h.noticeChange(withdrawn[0].Time)
 	}
-	if err := h.release(final); err != nil || timer.Kind != waitTimer {
+	waitEnds := timer.Kind == waitTimer && h.op.Node.Flow.LongestWait != resultflow.Forever // an earlier version may have had a limit
+	if err := h.release(final); err != nil || !waitEnds {
 		return err
 	}
 	if h.inOrder || h.ordersLanes {
@@ -300,42 +297,21 @@ func letterValue(v any) any {
 	return v
 }
 
-// noticeWait tells the user the first time that a result has to wait because its window was closed by the clock and not by the data.
+// noticeWait tells the user the first time that final() holds a result which the clock has made due for another consumer.
 func (h *Hold[T]) noticeWait(at int64) {
 	const kind = "final-waits"
-	rt, longest := h.op.Runtime, h.op.Node.Flow.LongestWait
-	switch {
-	case MarkOf(h.op)&requestedMark != 0 || rt.StrictTime() || rt.Noticed(h.op.UID, kind):
-	case h.consumer.isOperator():
-		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input or one of its partitions is silent, so a result of %s may still change. The next operator "+
-			"cannot take it back, and gets it when newer records show that it is complete, or after %s (pipeline.max-idle-lag). "+
-			"To get each version at once, ask for the stream with revisions", slot.ShownTime(at), time.Duration(longest)*time.Millisecond))
-	case longest == resultflow.Forever:
-		rt.Notice(h.op.UID, kind, fmt.Sprintf("the input or one of its partitions is silent, and final() holds a result of %s until newer records show that it is complete. "+
-			"If the input stops, the last results wait for ever. To pass them on, give final() a longest wait", slot.ShownTime(at)))
-	}
-}
-
-// noticeMark tells the user the first time that a function gets a revision without the versions before it. The hold cannot remove a
-// mark that the program has copied into its value.
-func (h *Hold[T]) noticeMark(at int64) {
-	const kind = "revision-mark"
-	if h.consumer != function || h.unmark != nil || !MarkOf(h.op).IsRevision() || h.op.Runtime.Noticed(h.op.UID, kind) {
+	rt := h.op.Runtime
+	if h.consumer != anyConsumer || h.op.Node.Flow.LongestWait != resultflow.Forever || MarkOf(h.op)&requestedMark != 0 || rt.StrictTime() || rt.Noticed(h.op.UID, kind) {
 		return
 	}
-	h.op.Runtime.Notice(h.op.UID, kind, fmt.Sprintf("a result of %s was revised while it waited, so the next function gets only the revision. "+
-		"If the program copies the revision mark into its results and skips marked ones, it loses this result: stop skipping them, or "+
-		"ask for the stream with revisions", slot.ShownTime(at)))
+	rt.Notice(h.op.UID, kind, fmt.Sprintf("the input or one of its partitions is silent, and final() holds a result of %s until newer records show that it is complete. "+
+		"If the input stops, the last results wait for ever. To pass them on, give final() a longest wait", slot.ShownTime(at)))
 }
 
+// noticeChange tells the user that the longest wait of final() was too short.
 func (h *Hold[T]) noticeChange(at int64) {
-	remedy := "raise pipeline.max-idle-lag, or put final() before the next operator"
-	switch h.consumer {
-	case anyConsumer:
-		remedy = "raise or remove the longest wait of final()"
-	case appendingSink:
-		remedy = "raise pipeline.max-idle-lag, or put final() before the sink"
+	if h.consumer == anyConsumer {
+		h.op.Runtime.Notice(h.op.UID, "changed-after-wait", fmt.Sprintf("a result of %s changed after it had been passed on, so the output has its earlier "+
+			"version too. To wait longer, raise or remove the longest wait of final()", slot.ShownTime(at)))
 	}
-	h.op.Runtime.Notice(h.op.UID, "changed-after-wait", fmt.Sprintf("a result of %s changed after it had been passed on, so the output has its earlier "+
-		"version too. To wait longer, %s", slot.ShownTime(at), remedy))
 }

@@ -207,7 +207,7 @@ func (r *Results) NoticeCorrection(window fmt.Stringer) {
 		return
 	}
 	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("the input of the window %s%s changed after the window had closed, so its whole result was emitted again. "+
-		"Later windows, joins and upsert tables replace the earlier result. Kafka and printed output get both, unless final() comes before them",
+		"Later windows, joins and upsert tables replace the earlier result. Printed output and consumers that have asked for revisions get both",
 		window, keyPhrase(op, "of")))
 }
 

@@ -9,13 +9,13 @@ import (
 // releaseMargin is how much longer than held values the watermark waits, in ms, so that those values arrive first.
 const releaseMargin = 1000
 
-// dataWait delays the watermark of a function after a hold (rule 16.12).
+// dataWait makes the watermark of an operator follow data time (rule 16.12).
 type dataWait struct {
-	// lag is how far the function's data time trails the subtask's. longest is the longest wait in ms, or math.MaxInt64.
+	// lag is how far the operator's watermark trails the subtask's data time. longest is the longest wait in ms, or math.MaxInt64.
 	lag, longest int64
 	// waiting has the watermarks that data time has not reached, the oldest first.
 	waiting []waitingWatermark
-	// reached is the watermark of the function.
+	// reached is the watermark of the operator.
 	reached int64
 }
 
@@ -23,11 +23,12 @@ type dataWait struct {
 type waitingWatermark struct{ time, until int64 }
 
 // WaitForData makes the operator's watermark follow data time minus `lag`. It waits for at most `longest` ms by the clock.
+// A restored watermark stays until data time has passed it, so that no closed window opens again.
 func (o *Timed) WaitForData(lag, longest int64) {
-	o.dataWait = &dataWait{lag: lag, longest: longest, reached: math.MinInt64}
+	o.dataWait = &dataWait{lag: lag, longest: longest, reached: o.Watermark}
 }
 
-// watermarkOf returns the function's watermark once the subtask has got w.
+// watermarkOf returns the operator's watermark once the subtask has got w.
 func (d *dataWait) watermarkOf(w *holdfastv1.Watermark, now int64) int64 {
 	if w.GetTimeMs() == math.MaxInt64 {
 		return math.MaxInt64

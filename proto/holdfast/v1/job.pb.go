@@ -1553,8 +1553,11 @@ type Operator struct {
 	// The properties of the source or sink that the cluster has written in place of an earlier release's defaults. A job
 	// that continues from this one must set them. From cluster version 15 on.
 	MigratedProperties []string `protobuf:"bytes,75,rep,name=migrated_properties,json=migratedProperties,proto3" json:"migrated_properties,omitempty"`
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Set for a window, a join or a function with event-time timers whose watermark follows data time, and not the clock
+	// (docs/internals/protocol.md, 16.12). Clusters before version 15 drop it.
+	WaitsForData  bool `protobuf:"varint,80,opt,name=waits_for_data,json=waitsForData,proto3" json:"waits_for_data,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Operator) Reset() {
@@ -1725,6 +1728,13 @@ func (x *Operator) GetMigratedProperties() []string {
 		return x.MigratedProperties
 	}
 	return nil
+}
+
+func (x *Operator) GetWaitsForData() bool {
+	if x != nil {
+		return x.WaitsForData
+	}
+	return false
 }
 
 // SqlOperator is an operator's part of a stored plan.
@@ -1930,7 +1940,7 @@ type Hold struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// For final(): the longest wait by the clock, or 0 for no limit.
 	LongestWaitMs uint64 `protobuf:"varint,1,opt,name=longest_wait_ms,json=longestWaitMs,proto3" json:"longest_wait_ms,omitempty"`
-	// Set if the client has added the operator. Its longest wait is the job's max idle lag, and requested results pass at once.
+	// Set if the client has added the operator. It has no longest wait, and requested results pass at once.
 	Implicit      bool `protobuf:"varint,2,opt,name=implicit,proto3" json:"implicit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -11562,7 +11572,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fmax_idle_lag_ms\x18\b \x01(\x04R\fmaxIdleLagMs\x12\x1a\n" +
 	"\bdefaults\x18\t \x01(\tR\bdefaults\x12#\n" +
 	"\rmigrated_from\x18\n" +
-	" \x01(\tR\fmigratedFrom\"\xe1\a\n" +
+	" \x01(\tR\fmigratedFrom\"\x87\b\n" +
 	"\bOperator\x12\x10\n" +
 	"\x03uid\x18\x01 \x01(\tR\x03uid\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12 \n" +
@@ -11587,7 +11597,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aschemas\x18H \x03(\v2\".holdfast.v1.Operator.SchemasEntryR\aschemas\x12%\n" +
 	"\x04hold\x18I \x01(\v2\x11.holdfast.v1.HoldR\x04hold\x12*\n" +
 	"\x03sql\x18J \x01(\v2\x18.holdfast.v1.SqlOperatorR\x03sql\x12/\n" +
-	"\x13migrated_properties\x18K \x03(\tR\x12migratedProperties\x1a:\n" +
+	"\x13migrated_properties\x18K \x03(\tR\x12migratedProperties\x12$\n" +
+	"\x0ewaits_for_data\x18P \x01(\bR\fwaitsForData\x1a:\n" +
 	"\fSchemasEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x01\n" +

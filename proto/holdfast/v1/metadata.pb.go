@@ -782,9 +782,11 @@ type OperatorSnapshot struct {
 	// For a bounded Kafka source that has not reached its end: the first offset of each split that is not read.
 	Stops []*Position `protobuf:"bytes,31,rep,name=stops,proto3" json:"stops,omitempty"`
 	// See ClosedWindows.jumped_to_ms.
-	JumpedToMs    *int64 `protobuf:"zigzag64,32,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	JumpedToMs *int64 `protobuf:"zigzag64,32,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
+	// See ClosedWindows.own_watermark_ms.
+	OwnWatermarkMs *int64 `protobuf:"zigzag64,33,opt,name=own_watermark_ms,json=ownWatermarkMs,proto3,oneof" json:"own_watermark_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *OperatorSnapshot) Reset() {
@@ -897,6 +899,13 @@ func (x *OperatorSnapshot) GetStops() []*Position {
 func (x *OperatorSnapshot) GetJumpedToMs() int64 {
 	if x != nil && x.JumpedToMs != nil {
 		return *x.JumpedToMs
+	}
+	return 0
+}
+
+func (x *OperatorSnapshot) GetOwnWatermarkMs() int64 {
+	if x != nil && x.OwnWatermarkMs != nil {
+		return *x.OwnWatermarkMs
 	}
 	return 0
 }
@@ -1692,7 +1701,7 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\findex_sha256\x18\x03 \x01(\fR\vindexSha256\x125\n" +
 	"\tdiscarded\x18\x04 \x03(\v2\x17.holdfast.v1.OutputUnitR\tdiscarded\":\n" +
 	"\tPackIndex\x12-\n" +
-	"\x05units\x18\x01 \x03(\v2\x17.holdfast.v1.OutputUnitR\x05units\"\xa5\x05\n" +
+	"\x05units\x18\x01 \x03(\v2\x17.holdfast.v1.OutputUnitR\x05units\"\xe9\x05\n" +
 	"\x10OperatorSnapshot\x121\n" +
 	"\boperator\x18\x01 \x01(\v2\x15.holdfast.v1.OperatorR\boperator\x123\n" +
 	"\tpositions\x18\x02 \x03(\v2\x15.holdfast.v1.PositionR\tpositions\x128\n" +
@@ -1708,12 +1717,14 @@ const file_holdfast_v1_metadata_proto_rawDesc = "" +
 	"\x14unstamped_through_ms\x18\x1e \x01(\x12H\x03R\x12unstampedThroughMs\x88\x01\x01\x12+\n" +
 	"\x05stops\x18\x1f \x03(\v2\x15.holdfast.v1.PositionR\x05stops\x12%\n" +
 	"\fjumped_to_ms\x18  \x01(\x12H\x04R\n" +
-	"jumpedToMs\x88\x01\x01B\x0f\n" +
+	"jumpedToMs\x88\x01\x01\x12-\n" +
+	"\x10own_watermark_ms\x18! \x01(\x12H\x05R\x0eownWatermarkMs\x88\x01\x01B\x0f\n" +
 	"\r_watermark_msB\x0f\n" +
 	"\r_data_time_msB\x14\n" +
 	"\x12_closed_through_msB\x17\n" +
 	"\x15_unstamped_through_msB\x0f\n" +
-	"\r_jumped_to_ms\"\x8f\x02\n" +
+	"\r_jumped_to_msB\x13\n" +
+	"\x11_own_watermark_ms\"\x8f\x02\n" +
 	"\x0fSubtaskSnapshot\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12&\n" +
 	"\x0fkey_group_start\x18\x02 \x01(\rR\rkeyGroupStart\x12\"\n" +

@@ -2478,9 +2478,11 @@ type ClosedWindows struct {
 	// Results up to this time may have been emitted by a client without withdrawals, and so cannot be withdrawn.
 	UnstampedThroughMs *int64 `protobuf:"zigzag64,10,opt,name=unstamped_through_ms,json=unstampedThroughMs,proto3,oneof" json:"unstamped_through_ms,omitempty"`
 	// The operator's watermark had jumped to this time on a quiet input. Only nodes read this field.
-	JumpedToMs    *int64 `protobuf:"zigzag64,11,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	JumpedToMs *int64 `protobuf:"zigzag64,11,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
+	// The watermark of an operator that waited for the data. Only nodes read this field.
+	OwnWatermarkMs *int64 `protobuf:"zigzag64,12,opt,name=own_watermark_ms,json=ownWatermarkMs,proto3,oneof" json:"own_watermark_ms,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClosedWindows) Reset() {
@@ -2544,6 +2546,13 @@ func (x *ClosedWindows) GetUnstampedThroughMs() int64 {
 func (x *ClosedWindows) GetJumpedToMs() int64 {
 	if x != nil && x.JumpedToMs != nil {
 		return *x.JumpedToMs
+	}
+	return 0
+}
+
+func (x *ClosedWindows) GetOwnWatermarkMs() int64 {
+	if x != nil && x.OwnWatermarkMs != nil {
+		return *x.OwnWatermarkMs
 	}
 	return 0
 }
@@ -5857,7 +5866,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x19RestoredWatermarksMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x12R\x05value:\x028\x01B\x1a\n" +
-	"\x18_max_out_of_orderness_ms\"\x9d\x02\n" +
+	"\x18_max_out_of_orderness_ms\"\xe1\x02\n" +
 	"\rClosedWindows\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12\x1d\n" +
 	"\n" +
@@ -5866,10 +5875,12 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x14unstamped_through_ms\x18\n" +
 	" \x01(\x12H\x01R\x12unstampedThroughMs\x88\x01\x01\x12%\n" +
 	"\fjumped_to_ms\x18\v \x01(\x12H\x02R\n" +
-	"jumpedToMs\x88\x01\x01B\x13\n" +
+	"jumpedToMs\x88\x01\x01\x12-\n" +
+	"\x10own_watermark_ms\x18\f \x01(\x12H\x03R\x0eownWatermarkMs\x88\x01\x01B\x13\n" +
 	"\x11_ended_through_msB\x17\n" +
 	"\x15_unstamped_through_msB\x0f\n" +
-	"\r_jumped_to_ms\"\xcd\x01\n" +
+	"\r_jumped_to_msB\x13\n" +
+	"\x11_own_watermark_ms\"\xcd\x01\n" +
 	"\x06EdgeId\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\rR\x02id\x12!\n" +
 	"\foperator_uid\x18\x02 \x01(\tR\voperatorUid\x12\x14\n" +

@@ -325,7 +325,7 @@ class JobSpec(_message.Message):
     def __init__(self, name: _Optional[str] = ..., operators: _Optional[_Iterable[_Union[Operator, _Mapping]]] = ..., checkpoint: _Optional[_Union[CheckpointConfig, _Mapping]] = ..., restart_strategy: _Optional[_Union[RestartStrategy, _Mapping]] = ..., state_backend: _Optional[_Union[StateBackend, _Mapping]] = ..., record_error_action: _Optional[_Union[RecordErrorAction, str]] = ..., strict_time: _Optional[bool] = ..., max_idle_lag_ms: _Optional[int] = ..., defaults: _Optional[str] = ..., migrated_from: _Optional[str] = ...) -> None: ...
 
 class Operator(_message.Message):
-    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas", "hold", "sql", "migrated_properties")
+    __slots__ = ("uid", "name", "parallelism", "max_parallelism", "inputs", "states", "source", "operator_states", "sink", "elsewhere", "starts_chain", "auto_parallelism", "new_chain", "watermarks", "definition", "built_in", "schemas", "hold", "sql", "migrated_properties", "waits_for_data")
     class SchemasEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -353,6 +353,7 @@ class Operator(_message.Message):
     HOLD_FIELD_NUMBER: _ClassVar[int]
     SQL_FIELD_NUMBER: _ClassVar[int]
     MIGRATED_PROPERTIES_FIELD_NUMBER: _ClassVar[int]
+    WAITS_FOR_DATA_FIELD_NUMBER: _ClassVar[int]
     uid: str
     name: str
     parallelism: int
@@ -373,7 +374,8 @@ class Operator(_message.Message):
     hold: Hold
     sql: SqlOperator
     migrated_properties: _containers.RepeatedScalarFieldContainer[str]
-    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., hold: _Optional[_Union[Hold, _Mapping]] = ..., sql: _Optional[_Union[SqlOperator, _Mapping]] = ..., migrated_properties: _Optional[_Iterable[str]] = ...) -> None: ...
+    waits_for_data: bool
+    def __init__(self, uid: _Optional[str] = ..., name: _Optional[str] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., inputs: _Optional[_Iterable[_Union[OperatorInput, _Mapping]]] = ..., states: _Optional[_Iterable[_Union[StateDescriptor, _Mapping]]] = ..., source: _Optional[_Union[SourceSpec, _Mapping]] = ..., operator_states: _Optional[_Iterable[_Union[OperatorStateDescriptor, _Mapping]]] = ..., sink: _Optional[_Union[SinkSpec, _Mapping]] = ..., elsewhere: _Optional[_Union[Elsewhere, _Mapping]] = ..., starts_chain: _Optional[bool] = ..., auto_parallelism: _Optional[bool] = ..., new_chain: _Optional[bool] = ..., watermarks: _Optional[_Union[WatermarkStrategy, _Mapping]] = ..., definition: _Optional[_Union[OperatorDefinition, _Mapping]] = ..., built_in: _Optional[_Union[BuiltIn, _Mapping]] = ..., schemas: _Optional[_Mapping[str, str]] = ..., hold: _Optional[_Union[Hold, _Mapping]] = ..., sql: _Optional[_Union[SqlOperator, _Mapping]] = ..., migrated_properties: _Optional[_Iterable[str]] = ..., waits_for_data: _Optional[bool] = ...) -> None: ...
 
 class SqlOperator(_message.Message):
     __slots__ = ("plan", "description", "script", "query", "emits_changes")

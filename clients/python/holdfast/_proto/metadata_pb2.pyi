@@ -143,7 +143,7 @@ class PackIndex(_message.Message):
     def __init__(self, units: _Optional[_Iterable[_Union[OutputUnit, _Mapping]]] = ...) -> None: ...
 
 class OperatorSnapshot(_message.Message):
-    __slots__ = ("operator", "positions", "subtasks", "key_type", "watermark_ms", "data_time_ms", "closed_through_ms", "totals", "reached", "unstamped_through_ms", "stops", "jumped_to_ms")
+    __slots__ = ("operator", "positions", "subtasks", "key_type", "watermark_ms", "data_time_ms", "closed_through_ms", "totals", "reached", "unstamped_through_ms", "stops", "jumped_to_ms", "own_watermark_ms")
     OPERATOR_FIELD_NUMBER: _ClassVar[int]
     POSITIONS_FIELD_NUMBER: _ClassVar[int]
     SUBTASKS_FIELD_NUMBER: _ClassVar[int]
@@ -156,6 +156,7 @@ class OperatorSnapshot(_message.Message):
     UNSTAMPED_THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     STOPS_FIELD_NUMBER: _ClassVar[int]
     JUMPED_TO_MS_FIELD_NUMBER: _ClassVar[int]
+    OWN_WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
     operator: _job_pb2.Operator
     positions: _containers.RepeatedCompositeFieldContainer[_job_pb2.Position]
     subtasks: _containers.RepeatedCompositeFieldContainer[SubtaskSnapshot]
@@ -168,7 +169,8 @@ class OperatorSnapshot(_message.Message):
     unstamped_through_ms: int
     stops: _containers.RepeatedCompositeFieldContainer[_job_pb2.Position]
     jumped_to_ms: int
-    def __init__(self, operator: _Optional[_Union[_job_pb2.Operator, _Mapping]] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskSnapshot, _Mapping]]] = ..., key_type: _Optional[str] = ..., watermark_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., closed_through_ms: _Optional[int] = ..., totals: _Optional[_Union[_job_pb2.OperatorTotals, _Mapping]] = ..., reached: _Optional[_Union[ReachedTime, _Mapping]] = ..., unstamped_through_ms: _Optional[int] = ..., stops: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., jumped_to_ms: _Optional[int] = ...) -> None: ...
+    own_watermark_ms: int
+    def __init__(self, operator: _Optional[_Union[_job_pb2.Operator, _Mapping]] = ..., positions: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., subtasks: _Optional[_Iterable[_Union[SubtaskSnapshot, _Mapping]]] = ..., key_type: _Optional[str] = ..., watermark_ms: _Optional[int] = ..., data_time_ms: _Optional[int] = ..., closed_through_ms: _Optional[int] = ..., totals: _Optional[_Union[_job_pb2.OperatorTotals, _Mapping]] = ..., reached: _Optional[_Union[ReachedTime, _Mapping]] = ..., unstamped_through_ms: _Optional[int] = ..., stops: _Optional[_Iterable[_Union[_job_pb2.Position, _Mapping]]] = ..., jumped_to_ms: _Optional[int] = ..., own_watermark_ms: _Optional[int] = ...) -> None: ...
 
 class SubtaskSnapshot(_message.Message):
     __slots__ = ("index", "key_group_start", "key_group_end", "fencing_token", "snapshots", "operator_state")

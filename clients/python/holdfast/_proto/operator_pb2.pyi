@@ -429,18 +429,20 @@ class Assign(_message.Message):
     def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ..., restored_watermarks_ms: _Optional[_Mapping[str, int]] = ..., lanes: _Optional[bool] = ...) -> None: ...
 
 class ClosedWindows(_message.Message):
-    __slots__ = ("operator_uid", "through_ms", "ended_through_ms", "unstamped_through_ms", "jumped_to_ms")
+    __slots__ = ("operator_uid", "through_ms", "ended_through_ms", "unstamped_through_ms", "jumped_to_ms", "own_watermark_ms")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     ENDED_THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     UNSTAMPED_THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     JUMPED_TO_MS_FIELD_NUMBER: _ClassVar[int]
+    OWN_WATERMARK_MS_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     through_ms: int
     ended_through_ms: int
     unstamped_through_ms: int
     jumped_to_ms: int
-    def __init__(self, operator_uid: _Optional[str] = ..., through_ms: _Optional[int] = ..., ended_through_ms: _Optional[int] = ..., unstamped_through_ms: _Optional[int] = ..., jumped_to_ms: _Optional[int] = ...) -> None: ...
+    own_watermark_ms: int
+    def __init__(self, operator_uid: _Optional[str] = ..., through_ms: _Optional[int] = ..., ended_through_ms: _Optional[int] = ..., unstamped_through_ms: _Optional[int] = ..., jumped_to_ms: _Optional[int] = ..., own_watermark_ms: _Optional[int] = ...) -> None: ...
 
 class EdgeId(_message.Message):
     __slots__ = ("id", "operator_uid", "input", "from_uid", "partitioning", "parallelism")

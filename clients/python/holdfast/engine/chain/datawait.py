@@ -1,10 +1,10 @@
-"""Delays the watermark of a function after a hold (docs/internals/protocol.md, 16.12)."""
+"""Makes the watermark of an operator follow data time (docs/internals/protocol.md, 16.12)."""
 
 from __future__ import annotations
 
 from collections import deque
 
-from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME
+from holdfast.timers import END_OF_TIME
 
 from .resultflow import FOREVER
 
@@ -14,14 +14,15 @@ RELEASE_MARGIN = 1000  # how much longer than held values the watermark waits, i
 class DataWait:
     """Makes a watermark follow data time minus `lag`, but wait for at most `longest` ms by the clock."""
 
-    def __init__(self, lag: int, longest: int) -> None:
+    def __init__(self, lag: int, longest: int, restored: int) -> None:
+        """The restored watermark stays until data time has passed it, so that no closed window opens again."""
         self._lag = lag
         self._longest = longest
-        self._reached = BEGIN_OF_TIME
+        self._reached = restored
         self._waiting: deque[tuple[int, int]] = deque()  # watermarks that data time has not reached, with the ends of their waits
 
     def watermark_of(self, watermark: int, data_time: int | None, now: int) -> int:
-        """Returns the function's watermark, given the times of the subtask and the clock."""
+        """Returns the operator's watermark, given the times of the subtask and the clock."""
         if watermark == END_OF_TIME:
             return watermark
         self._reached = max(self._reached, (watermark if data_time is None else min(data_time, watermark)) - self._lag)

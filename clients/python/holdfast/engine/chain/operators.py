@@ -20,7 +20,7 @@ from holdfast.watermarks import EVENT_TIMERS
 
 from .builtin import Builtin
 from .operatortime import OperatorTime
-from .resultflow import Flow
+from .resultflow import FOREVER, Flow
 from .timerqueue import Timers
 from .waiting import Waiting
 
@@ -81,8 +81,10 @@ class Operator:
             self.states.append(job.StateDescriptor(name=DATA_TIME, kind=job.STATE_KIND_TIMERS, type="bytes"))
             if self.running:
                 self.time.attach_builtin(function, self.task.state_ids.get((self.uid, DATA_TIME)))
-        elif self.running and self.flow.time_wait:
-            self.task.time.wait_for_data(self)
+                if self.flow.waits_for_data:
+                    self.task.time.wait_for_data(self, FOREVER)
+        elif self.running and (self.flow.time_wait or not self.task.strict):
+            self.task.time.wait_for_data(self, self.flow.time_wait or FOREVER)
         self.opened = True
 
     def former_state(self, descriptor: StateDescriptor) -> Any:

@@ -52,7 +52,7 @@ class OperatorTime:
         self.series: Series | None = None
         self.waiting: Waiting | None = None  # of a user function with event timers
         self.check_restored: Callable[[], None] = lambda: None  # of a window or a join
-        self.data_wait: DataWait | None = None  # of a user function after a hold
+        self.data_wait: DataWait | None = None  # unless its watermark follows the clock
         self._builtin = False
         self._key_type: str | None = None  # the key type as timers name it, once a timer was set
         self._set_at_end: dict[Any, int] = {}  # by the keys

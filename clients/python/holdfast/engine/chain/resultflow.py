@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
+import enum
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
@@ -13,6 +14,16 @@ if TYPE_CHECKING:
 
 MOST_LAG = 1 << 60  # ms
 FOREVER = (1 << 63) - 1  # the length of a wait without a limit
+PRINT_NAME = "Sink: Print"
+
+
+class Verdict(enum.IntEnum):
+    """What consumers make of results that the clock has made due. The highest verdict counts."""
+
+    UNREAD = 0  # there is no consumer; the function that makes the results may have effects, so they count as refused
+    TOLERATED = 1  # they wait until they are final
+    WANTED = 2  # they can be replaced, or the program has asked for them
+    REFUSED = 3  # they could not be taken back
 
 
 @dataclasses.dataclass
@@ -22,7 +33,7 @@ class Flow:
     definition: job.OperatorDefinition | None = None  # of a window or a join
     hold: job.Hold | None = None  # of `final()` or an implicit hold
     longest_wait: int = 0  # how long a hold keeps a value at most, in ms
-    time_wait: int = 0  # how long the watermark of a function waits for the data at most, in ms; 0 unless a hold is upstream
+    time_wait: int = 0  # the longest wait of any `final()` upstream, in ms, or 0 if there is none
     opaque: bool = False  # its function has state or is asynchronous, so it cannot withdraw its output
     takes_withdrawals: bool = False
     provisional: frozenset[int] = frozenset()  # the arguments, as `Input` counts them, whose values can be provisional
@@ -31,6 +42,13 @@ class Flow:
     stamps: bool = False  # an operator downstream needs the stamps of its output
     feeds_event_time: bool = False  # its output can reach an event-time window or join
     any_order: bool = False  # the order of its output changes only the order in which sinks append rows
+    clock: Verdict = Verdict.UNREAD  # of its consumers
+    waits_for_data: bool = False  # it is a window, a join or a built-in operator whose results the clock must not make due
+
+    def watermark_lag(self) -> int:
+        """Returns how far the watermark trails the subtask's data time, in ms, if the operator waits for the data. A session ends
+        only once no value can join it."""
+        return self.lag + self.own_lag - min(self.definition.allowed_lateness_ms if self.definition else 0, MOST_LAG)
 
 
 def _kind(node: Node) -> job.OperatorKind | None:
@@ -67,9 +85,12 @@ def _takes_any_order(node: Node, edge: Input) -> bool:
 
 def is_provisional(edge: Input) -> bool:
     """Reports whether the values of an input can be provisional. The operator that emits the values must have been planned."""
-    node, definition = edge.node, edge.node.flow.definition
-    if edge.tag and definition is not None:  # late records
-        return False
+    is_late_output = edge.tag and edge.node.flow.definition is not None
+    return not is_late_output and _emits_provisional(edge.node)
+
+
+def _emits_provisional(node: Node) -> bool:
+    definition = node.flow.definition
     if has_event_windows(definition) or _kind(node) in (job.OPERATOR_KIND_TABLE_JOIN_AS_OF, job.OPERATOR_KIND_BUILT_IN):
         return True
     if definition is not None and definition.kind == job.OPERATOR_KIND_INTERVAL_JOIN:
@@ -107,7 +128,7 @@ def plan(node: Node, strict: bool) -> None:
     timed += [node.follows.flow] if node.follows is not None else []
     flow.lag = min(max((before.lag + before.own_lag for before in timed), default=0), MOST_LAG)
     flow.time_wait = max((before.time_wait for before in timed), default=0)
-    if flow.hold is not None and not (flow.hold.implicit and strict):
+    if flow.hold is not None and not flow.hold.implicit:
         flow.time_wait = max(flow.time_wait, flow.longest_wait)
     if definition is None:
         return
@@ -118,28 +139,42 @@ def plan(node: Node, strict: bool) -> None:
         flow.own_lag += 1  # a value right after a session's last millisecond still joins the session
 
 
-def route(nodes: Sequence[Node]) -> None:
+def route(nodes: Sequence[Node], strict: bool) -> None:
     """Finds the inputs whose stamps a later operator needs. Count windows and processing-time windows need stamps to distinguish
-    a new result from a revision that has passed through a keyed function. Also finds the outputs whose order does not matter."""
+    a new result from a revision that has passed through a keyed function. Also finds the outputs whose order does not matter, and
+    the operators that wait for the data."""
     for node in reversed(nodes):
         flow = node.flow
         flow.stamps = any(edge.stamped for _, edge in node.consumers)
         flow.any_order = bool(node.consumers) and all(_takes_any_order(*consumer) for consumer in node.consumers)
+        flow.clock = max((_verdict_on(*consumer) for consumer in node.consumers if consumer[1].provisional), default=Verdict.UNREAD)
+        flow.waits_for_data = not strict and _uses_event_time(node) and _emits_provisional(node) and flow.clock != Verdict.WANTED
         for edge in node.inputs:
             needed = flow.takes_withdrawals or flow.definition is not None or flow.stamps and passes_on(node, edge)
             edge.stamped = edge.provisional and needed
             edge.node.flow.feeds_event_time |= flow.feeds_event_time or _uses_event_time(node)
 
 
-def notice(nodes: Sequence[Node], strict: bool) -> str:
-    """Returns a warning about the first operator that can receive provisional results but cannot withdraw them, or ""."""
-    early = any(node.flow.definition is not None and node.flow.definition.early_results_ms for node in nodes)
-    for node in nodes:
-        flow = node.flow
-        acts = node.keyed() or flow.opaque or node.elsewhere
-        if acts and not flow.takes_withdrawals and any(map(needs_hold, node.inputs)) and (not strict or flow.lag or early):
-            return (
-                f"operator {node.uid!r} gets results of a window or a join that may be revised later, and sees each version as a "
-                "new value. To give it each result once, put final() before it"
-            )
-    return ""
+def _verdict_on(node: Node, edge: Input) -> Verdict:
+    """Returns what an operator makes of an input's results if the clock has made them due."""
+    flow = node.flow
+    if edge.revisions or node.name == PRINT_NAME or flow.hold is not None and flow.hold.longest_wait_ms:
+        return Verdict.WANTED
+    if flow.hold is not None:
+        return Verdict.REFUSED if flow.hold.implicit else Verdict.TOLERATED
+    if flow.definition is None and flow.takes_withdrawals:  # an upsert sink
+        return Verdict.WANTED
+    if has_event_windows(flow.definition) and flow.waits_for_data:
+        return Verdict.TOLERATED
+    if passes_on(node, edge) or _uses_event_time(node):
+        return flow.clock or Verdict.REFUSED
+    return Verdict.REFUSED
+
+
+def mark_waits(nodes: Sequence[Node], spec: job.JobSpec, strict: bool) -> None:
+    """Tells the cluster which operators wait for the data. The nodes must have been routed."""
+    event_time = any(operator.HasField("watermarks") for operator in spec.operators)
+    for node, operator in zip(nodes, spec.operators):
+        states = {state.name for state in operator.states}
+        has_own_timers = node.flow.definition is None and "$event-time" in states and "$data-time" not in states
+        operator.waits_for_data = node.flow.waits_for_data or has_own_timers and event_time and not strict

@@ -10,6 +10,7 @@ from holdfast.timers import BEGIN_OF_TIME, BOTH, DATA_TIME, END_OF_TIME, EVENT_T
 
 from .datawait import DataWait
 from .operatortime import DecodedTimer
+from .resultflow import FOREVER
 from .timerqueue import NEVER, SWEPT, Timers
 from .timershortcuts import firing_of
 
@@ -41,7 +42,8 @@ class Timekeeper:
         the checkpoint n has an event timer at PENDING + n.
         """
         self._operators: list[Operator] = []  # in the order of the chain
-        self._after_holds: list[Operator] = []  # the functions whose time waits for the data, with or without timers
+        self._waiting: list[Operator] = []  # those whose time waits for the data, with or without timers
+        self._has_longest_wait = False  # the clock ends the wait of one of them
         self._overdue = False
         self.fired = False  # a timer has fired since the attempt last sent its output
         self.fired_since_pause = 0  # timers
@@ -52,10 +54,11 @@ class Timekeeper:
         if operator not in self._operators:
             self._operators.insert(0, operator)
 
-    def wait_for_data(self, operator: Operator) -> None:
-        """Makes the watermark of a function after a hold follow data time."""
-        operator.time.data_wait = DataWait(operator.flow.lag, operator.flow.time_wait)
-        self._after_holds.append(operator)
+    def wait_for_data(self, operator: Operator, longest: int) -> None:
+        """Makes the watermark of an operator follow data time, but wait for at most `longest` ms by the clock."""
+        operator.time.data_wait = DataWait(operator.flow.watermark_lag(), longest, operator.time.reached)
+        self._waiting.append(operator)
+        self._has_longest_wait |= longest != FOREVER
 
     def mark_overdue(self) -> None:
         """Notes that a timer was set for a past time."""
@@ -70,15 +73,16 @@ class Timekeeper:
     def advance(self, watermark: int, data_time: int | None = None, tables_loading: bool = False) -> None:
         """Advances the watermark. Each operator emits its pending revisions, adopts the new times, and fires its timers.
         `data_time` is the time that the records alone have reached, if that time is earlier than the watermark."""
-        if self._after_holds:
+        if self._has_longest_wait:
             self.tick()  # values whose wait has ended go before the time that has waited with them
-        for operator in (*self._operators, *(one for one in self._after_holds if not one.time.timers)):
+        for operator in (*self._operators, *(one for one in self._waiting if not one.time.timers)):
             self._advance_operator(operator, watermark, data_time, tables_loading)
         self.watermark = max(self.watermark, watermark)
 
     def _advance_operator(self, operator: Operator, watermark: int, data_time: int | None, tables_loading: bool) -> None:
         task, time = self._task, operator.time
         event_timers, data_timers = time.timers.get(EVENT_TIME), time.timers.get(DATA_TIME)
+        of_subtask = watermark
         if time.data_wait is not None:
             watermark = time.data_wait.watermark_of(watermark, data_time, task.copy.host_ms())
         previous = time.reached if time.has_begun else BEGIN_OF_TIME
@@ -91,7 +95,7 @@ class Timekeeper:
             self._revise(operator, data_timers)
         time.reached = max(previous, watermark)
         time.loading = time.loading and not just_loaded
-        time.move_data_time(watermark, data_time, lagged)
+        time.move_data_time(of_subtask, data_time, lagged)
         if time.loading:
             return
         definition = operator.flow.definition

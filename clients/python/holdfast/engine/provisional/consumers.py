@@ -9,8 +9,6 @@ from holdfast.engine.chain.resultflow import FOREVER
 
 from .hold import Consumer, Hold
 
-DEFAULT_MAX_IDLE_LAG = 300_000  # ms
-
 
 def consumer_of(node: Node, inputs: Sequence[Input]) -> Consumer | None:
     """Returns the kind of an operator that cannot take a value back and waits for final results, or None for any other."""
@@ -21,15 +19,14 @@ def consumer_of(node: Node, inputs: Sequence[Input]) -> Consumer | None:
     return Consumer.FUNCTION if node.flow.opaque or any(edge.partitioning in KEYED for edge in inputs) else None
 
 
-def settle_holds(nodes: Sequence[Node], max_idle_lag: int, free_uid: Callable[[str], str]) -> None:
-    """Completes the holds of a job, and the operators that serve its sinks. `max_idle_lag` is 0 for the default."""
+def settle_holds(nodes: Sequence[Node], free_uid: Callable[[str], str]) -> None:
+    """Completes the holds of a job, and the operators that serve its sinks."""
     for node in nodes:
         if node.holds_for_operator:
             node.uid = ""  # the consumer's uid may have changed
     for node in nodes:
         if (hold := node.flow.hold) is not None:
-            implicit_wait = max_idle_lag or DEFAULT_MAX_IDLE_LAG
-            node.flow.longest_wait = implicit_wait if hold.implicit else hold.longest_wait_ms or FOREVER
+            node.flow.longest_wait = hold.longest_wait_ms or FOREVER
             node.max_parallelism = node.max_parallelism or _key_groups(node.inputs[0].node)
         if node.holds_for_operator:
             _follow_consumer(node, free_uid)

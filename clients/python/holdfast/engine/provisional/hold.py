@@ -106,8 +106,6 @@ class Hold(TimedOperator):
         flags = REVISES if admitted.late or any(kept.data[0] for kept in admitted.replaced) else 0
         if flags:
             self._notice_change(time)
-        elif self._consumer is Consumer.FUNCTION and self._task.revised():
-            self._notice_mark(time)
         if admitted.provisional is None:
             self._pass_on(value, time, flags)
         else:
@@ -159,7 +157,8 @@ class Hold(TimedOperator):
             if kept.data[0]:
                 self._notice_change(kept.time)
         self._release(self._inputs.take_final(timer.time))
-        if timer.kind is WAIT_TIMER and timer.subject is not None:
+        has_limit = self._operator.flow.longest_wait != FOREVER  # the timer may be from an earlier version that had one
+        if timer.kind is WAIT_TIMER and timer.subject is not None and has_limit:
             self._end_waits_before(timer.subject)
             self._end_waits(timer.subject, timer.subject)
 
@@ -195,38 +194,20 @@ class Hold(TimedOperator):
         return Unit("result", self._operator.uid, None, f"a result of {moment(kept.time)}", {"result": value}, kept.time)
 
     def _notice_wait(self, time: int) -> None:
-        """Warns about the first result that has to wait because the clock, not the data, closed the result's window."""
+        """Warns the first time that `final()` holds a result which the clock has made due for another consumer."""
         if "final-waits" in self._tally.notices or self._task.strict or mark_of(self._label()) & REQUESTED_MARK:
             return
-        longest = self._operator.flow.longest_wait
-        if self._feeds_operator:
-            self._tally.notice("final-waits", (
-                f"the input or one of its partitions is silent, so a result of {moment(time)} may still change. The next "
-                "operator cannot take it back, and gets it when newer records show that it is complete, or after "
-                f"{longest / 1000:g} s (pipeline.max-idle-lag). To get each version at once, call with_revisions() on the stream"
-            ))
-        elif longest == FOREVER:
+        if not self.is_implicit and self._operator.flow.longest_wait == FOREVER:
             self._tally.notice("final-waits", (
                 f"the input or one of its partitions is silent, and final() holds a result of {moment(time)} until newer "
                 "records show that it is complete. If the input stops, the last results wait for ever. To pass them on, give "
                 "final() a longest wait"
             ))
 
-    def _notice_mark(self, time: int) -> None:
-        """Warns that a function gets a revision without the versions before it. A mark inside the value cannot be removed."""
-        if "revision-mark" not in self._tally.notices:
-            self._tally.notice("revision-mark", (
-                f"a result of {moment(time)} was revised while it waited, so the next function gets only the revision. If the "
-                "program copies is_revision into its results and skips marked ones, it loses this result: stop skipping them, "
-                "or call with_revisions() on the stream"
-            ))
-
     def _notice_change(self, time: int) -> None:
-        remedy = "raise or remove the longest wait of final()"
-        if self.is_implicit:
-            consumer = "next operator" if self._feeds_operator else "sink"
-            remedy = f"raise pipeline.max-idle-lag, or put final() before the {consumer}"
-        self._tally.notice("changed-after-wait", (
-            f"a result of {moment(time)} changed after it had been passed on, so the output has its earlier version too. To wait "
-            f"longer, {remedy}"
-        ))
+        """Warns that the longest wait of `final()` was too short."""
+        if not self.is_implicit:
+            self._tally.notice("changed-after-wait", (
+                f"a result of {moment(time)} changed after it had been passed on, so the output has its earlier version too. To "
+                "wait longer, raise or remove the longest wait of final()"
+            ))
