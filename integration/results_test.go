@@ -57,11 +57,7 @@ func (p *timed) deploy(parallelism int, build version) (stop func() error, ended
 
 func (p *timed) print(counts *holdfast.DataStream[timesCount]) {
 	holdfast.Map(counts, "lines", holdfast.MapFunc[timesCount, string](func(r timesCount) (string, error) {
-		line := fmt.Sprintf("%d:%d", r.Window.Start, r.Value)
-		if r.Revision != nil {
-			line += "!"
-		}
-		return line, nil
+		return fmt.Sprintf("%d:%d", r.Window.Start, r.Value), nil
 	})).PrintTo(p.out)
 }
 
@@ -124,7 +120,7 @@ func TestResults_APauseCostsNoRecord(t *testing.T) {
 	stop, _ := p.deploy(1, p.counts(seconds, 0))
 	p.expect("0:3")
 	p.send(1, 400)
-	p.expect("0:3", "0:4!")
+	p.expect("0:3", "0:4 (revision)")
 	p.totals("counts", "in 4 out 2 late 0 skipped 0 revised 1")
 	t.Log(stop())
 	p.deploy(2, p.counts(seconds, 0))
@@ -135,13 +131,13 @@ func TestResults_APauseCostsNoRecord(t *testing.T) {
 		return nil
 	})
 	p.send(0, 500)
-	p.expect("0:3", "0:4!", "0:5!")
+	p.expect("0:3", "0:4 (revision)", "0:5 (revision)")
 	p.send(0, 600_000)
 	p.send(1, 600_000)
-	p.expect("0:3", "0:4!", "0:5!", "600000:2")
+	p.expect("0:3", "0:4 (revision)", "0:5 (revision)", "600000:2")
 	p.send(0, 700)
 	notices := p.totals("counts", "in 8 out 4 late 1 skipped 0 revised 2")
-	if !strings.Contains(notices["revised"], "final()") || notices["late"] == "" {
+	if notices["revised"] == "" || notices["late"] == "" {
 		t.Errorf("the notices are %q", notices)
 	}
 	series := fmt.Sprintf("holdfast_stateserver_job_dropped_records_total{job_name=%q,reason=\"late\"}", p.job)
@@ -156,26 +152,76 @@ func (c *timesPerSecond) ProcessElement(_ int64, key string, out holdfast.Collec
 	return c.perSecond.ProcessElement(event{}, key, out)
 }
 
-// A timer of the program cannot be revised, so the source says when the clock has fired one before a record that was in order.
-func TestResults_TimersBeforeRecordsAreNamed(t *testing.T) {
+// awaitsPartition waits until the clock has moved the watermark past `at`, and the job has named the silent partition.
+func (p *timed) awaitsPartition(name string, at int64) {
+	p.t.Helper()
+	p.c.WaitJob(p.job, "a pause, and a notice about "+name, func(d *holdfastv1.JobDescription) error {
+		if slices.ContainsFunc(d.Subtasks, func(s *holdfastv1.SubtaskDescription) bool { return s.GetFlow().GetWatermarkMs() <= at }) {
+			return errors.New("the watermark is behind")
+		}
+		for _, totals := range d.Totals {
+			if slices.ContainsFunc(totals.Notices, func(n *holdfastv1.Notice) bool {
+				return n.Kind == "waits-for-partition" && strings.Contains(n.Text, name)
+			}) {
+				return nil
+			}
+		}
+		return fmt.Errorf("the totals are %v", d.Totals)
+	})
+	p.c.WaitCheckpoint(p.job, p.c.Completed(p.job)+1)
+}
+
+func TestResults_APauseFiresNoTimer(t *testing.T) {
 	p := newTimed(t, 1, strategy().WithQuiet(300*time.Millisecond))
 	p.send(0, 100, 200)
 	p.deploy(1, func(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
 		holdfast.Process(times, "seconds", &timesPerSecond{}).PrintTo(p.out)
 	})
-	p.expect("all@0=2")
-	p.send(0, 300)
-	p.expect("all@0=2", "late:all")
-	p.c.WaitJob(p.job, "the notice", func(d *holdfastv1.JobDescription) error {
-		for _, totals := range d.Totals {
-			for _, n := range totals.Notices {
-				if n.Kind == "timers-before-records" && strings.Contains(n.Text, "strict") {
-					return nil
-				}
-			}
-		}
-		return fmt.Errorf("the totals are %v", d.Totals)
-	})
+	p.awaitsPartition("times-0", 1000)
+	p.send(0, 300, 1500)
+	p.expect("all@0=3")
+}
+
+// sent counts by the second, and gives the results to a function whose effects cannot be taken back.
+func (p *timed) sent(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+	holdfast.Map(holdfast.AggregateWindow(holdfast.Window(times, seconds), "counts", holdfast.Count[int64]()), "send",
+		holdfast.MapOf(func(r timesCount) (int, error) { return fmt.Fprintf(p.out, "%d:%d\n", r.Window.Start, r.Value) }))
+}
+
+// Rule T13: no restore takes the clock's watermark for that of the window.
+func TestResults_APauseClosesNoWindowWhoseResultsStay(t *testing.T) {
+	p := newTimed(t, 2, strategy().WithQuiet(300*time.Millisecond))
+	p.send(0, 100)
+	p.send(1, 200, 500)
+	for i, parallelism := range []int{1, 1, 2} {
+		stop, _ := p.deploy(parallelism, p.sent)
+		p.send(0, int64(101+i))
+		p.totals("counts", fmt.Sprintf("in %d out 0 late 0 skipped 0 revised 0", 4+i))
+		p.awaitsPartition("times-0", 1000)
+		t.Log(stop())
+	}
+	p.deploy(1, p.sent)
+	p.send(0, 1500)
+	p.send(1, 1500)
+	p.expect("0:6")
+}
+
+// Rule T13: the first version followed the clock, as all did up to release 0.6.0.
+func TestResults_AWindowThatTheClockHasClosedStaysClosed(t *testing.T) {
+	p := newTimed(t, 1, strategy().WithQuiet(300*time.Millisecond))
+	p.send(0, 100, 200)
+	p.deploy(1, p.counts(seconds, 0))
+	p.expect("0:2")
+	p.c.WaitCheckpoint(p.job, p.c.Completed(p.job)+1)
+	stop, _ := p.deploy(1, p.sent)
+	p.generation(2)
+	p.totals("counts", "in 2 out 1 late 0 skipped 0 revised 0")
+	t.Log(stop())
+	p.deploy(2, p.sent)
+	p.send(0, 300) // it counts as a revision only if the window is known to be closed
+	p.totals("counts", "in 3 out 2 late 0 skipped 0 revised 1")
+	p.send(0, 600_000, 700_000)
+	p.expect("0:2", "0:3", "600000:1")
 }
 
 func TestResults_ARevisionIsLateBehindATopic(t *testing.T) {
@@ -184,7 +230,7 @@ func TestResults_ARevisionIsLateBehindATopic(t *testing.T) {
 	p.send(0, 100, 200)
 	p.deploy(1, func(_ *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
 		first := holdfast.AggregateWindow(holdfast.Window(times, seconds), "first", holdfast.Count[int64]())
-		again := holdfast.KeyBy(first, func(r timesCount) string { return r.Key }).Through(kafka.NewTopic("between", kafka.Properties{"bootstrap.servers": p.servers}))
+		again := holdfast.KeyBy(holdfast.WithRevisions(first), func(r timesCount) string { return r.Key }).Through(kafka.NewTopic("between", kafka.Properties{"bootstrap.servers": p.servers}))
 		hours := holdfast.Window(again, holdfast.TumblingEventTimeWindows(time.Hour))
 		p.print(holdfast.AggregateWindow(hours, "hours", holdfast.SumOf(func(r timesCount) int64 { return r.Value })))
 	})
@@ -236,7 +282,7 @@ func TestResults_TheFirstRecordsOfAPartitionAreNotLate(t *testing.T) {
 	p.deploy(3, p.counts(seconds, 0))
 	p.expect("0:1")
 	p.send(1, 200, 1500)
-	p.expect("0:1", "0:2!")
+	p.expect("0:1", "0:2 (revision)")
 	p.c.WaitJob(p.job, "data time that the subtask without a partition does not hold", func(d *holdfastv1.JobDescription) error {
 		for _, s := range d.Subtasks {
 			at := s.Flow.GetWatermarkMs()
@@ -280,7 +326,7 @@ func TestResults_StrictTimeStartsAtDataTime(t *testing.T) {
 	})
 	p.generation(2)
 	p.send(0, 200, 600_000, 700_000)
-	p.expect("0:1", "0:2!", "600000:1")
+	p.expect("0:1", "0:2 (revision)", "600000:1")
 }
 
 func TestResults_StrictTimeWaitsForEverySplit(t *testing.T) {

@@ -32,8 +32,8 @@ func FinalWithin[T any](s *DataStream[T], uid string, longestWait time.Duration)
 }
 
 // WithRevisions asks for the results of a window or a join as soon as the clock closes it, and again whenever they change. By default, Kafka,
-// keyed functions and other consumers that cannot take a result back get it once, when records show that it is complete. If the window has
-// another such consumer, put [Final] before that one. Files and tables without a key always wait.
+// keyed functions and other consumers that cannot take a result back get it once, when records show that it is complete. Files and tables
+// without a key always wait. If the window also feeds another sink that appends, put [Final] before that one.
 //
 // A function whose input is a struct of your own with a [Revision] field gets revisions without asking.
 func WithRevisions[T any](s *DataStream[T]) *DataStream[T] {

@@ -160,7 +160,7 @@ func TestU3_EarlyResultsAreAddedOnce(t *testing.T) {
 func TestU4_AWithdrawnRowLeavesTheTableOfAJoin(t *testing.T) {
 	test := holdfasttest.New(t)
 	in, orders := holdfasttest.NewInput[string](test), holdfasttest.NewInput[string](test)
-	rows := holdfast.FlatMap(countsOf(seconds(in)), "rows", holdfast.FlatMapFunc[counted, holdfast.TableRow[string, int64]](
+	rows := holdfast.FlatMap(holdfast.WithRevisions(countsOf(seconds(in))), "rows", holdfast.FlatMapFunc[counted, holdfast.TableRow[string, int64]](
 		func(r counted, out holdfast.Collector[holdfast.TableRow[string, int64]]) error {
 			if r.Value == 1 {
 				out.Collect(holdfast.TableRow[string, int64]{Key: r.Key, Value: &r.Window.Start})

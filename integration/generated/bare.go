@@ -53,7 +53,7 @@ func (g *generator) dropSettings() {
 	j.Files, j.Hasty = !j.Table && g.oneIn(4), j.Table
 	for i := range j.Nodes {
 		n := &j.Nodes[i]
-		n.Lateness, n.Early, n.Replaces, n.Policy, n.Once = 0, 0, false, "", n.Fails > 0
+		n.Lateness, n.Early, n.Policy, n.Once = 0, 0, "", n.Fails > 0
 		if n.Kind == job.Final {
 			n.Kind = job.Map
 		}

@@ -54,21 +54,13 @@ func (g *generator) attemptChain(length int) bool {
 		}
 	}
 	if g.Job.Files && !g.oneIn(4) {
-		g.try(g.useTopic)
+		g.try(func() { g.Job.Files = false }) // a topic takes their place
 	}
 	if g.oneIn(4) {
 		g.try(g.failure)
 	}
 	g.events()
 	return g.Job.Provisional(last)
-}
-
-// useTopic replaces the job's files by a topic, which gets only the results that come once.
-func (g *generator) useTopic() {
-	g.Job.Files = false
-	for i, n := range g.Job.Nodes {
-		g.Job.Nodes[i].Observed = n.Observed && !g.Job.Changes(n.ID)
-	}
 }
 
 func (g *generator) chainSettings() {

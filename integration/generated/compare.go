@@ -4,18 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
 )
-
-// compareLines returns how the results of a job differ from those of the reference. got is in the order of the sink.
-func compareLines(j job.Job, want, got []string) []string {
-	if j.RevisesInTopic() {
-		want, got = lastResults(j, want), lastResults(j, got)
-	}
-	return differences(want, got)
-}
 
 // differences returns the lines that are missing and those that are too many, whatever their order.
 func differences(want, got []string) []string {
@@ -35,38 +26,6 @@ func differences(want, got []string) []string {
 		}
 	}
 	return problems
-}
-
-// lastResults returns what a reader of revisions in Kafka ends up with: the last result of each window, without the sessions that a
-// revision has replaced. Of a distinct it keeps only the keys, since the pace decides which copy comes first.
-func lastResults(j job.Job, lines []string) []string {
-	var others []string
-	last := map[string]string{}
-	for _, line := range lines {
-		words := strings.Fields(line)
-		if len(words) != 4 {
-			others = append(others, line)
-			continue
-		}
-		n := j.Node(words[0])
-		if n != nil && n.Kind == job.Distinct {
-			line = words[0] + " " + words[1]
-		}
-		if n == nil || n.Kind != job.Window || n.Count > 0 {
-			others = append(others, line)
-			continue
-		}
-		of := words[0] + " " + words[1] + " "
-		windows := strings.Split(words[2], "~")
-		for _, replaced := range windows[1:] {
-			delete(last, of+replaced)
-		}
-		last[of+windows[0]] = words[3]
-	}
-	for window, n := range last {
-		others = append(others, window+" "+n)
-	}
-	return others
 }
 
 // depth returns the most windows and joins on a path to a node.
@@ -99,7 +58,7 @@ func Traits(c job.Case) []string {
 			"sessions": n.Gap > 0, "sliding": n.Size > 0 && n.Slide > 0, "by-count": n.Count > 0, "lateness": n.Lateness > 0,
 			"late-output": n.LateOutput, "early": n.Early > 0, "left": n.Left, "full": n.Full, "results-as-rows": joinsResults(c.Job, n),
 			"two-deep": depth(c.Job, n) >= 2, "three-deep": depth(c.Job, n) >= 3,
-			"top": n.Aggregate == "top", "distinct-to-topic": n.Kind == job.Distinct && n.Observed && c.Job.RevisesInTopic(),
+			"top": n.Aggregate == "top", "distinct-to-topic": n.Kind == job.Distinct && n.Observed && c.Job.Hasty && !c.Job.Table && !c.Job.Files,
 			"held": held, "held-" + string(n.Kind): held, "timers-after-final": n.HasOwnTimers() && c.Job.Hasty && c.Job.Node(n.In[0]).Kind == job.Final,
 			"failures": n.Fails > 0, "own-policy": n.Policy != "", string(c.Job.PolicyOf(n)): n.Fails > 0,
 		} {

@@ -190,7 +190,6 @@ func (g *generator) node() {
 		job.Lag, job.Async, job.Final, job.Distinct, job.Distinct)
 	n := g.nodeOf(kind, g.input(), pick(g, g.Job.Nodes...).ID)
 	n.Observed = true
-	n.Replaces = g.Job.Hasty && n.Kind == job.Window && n.Gap > 0
 	g.add(n)
 }
 
@@ -206,9 +205,6 @@ func (g *generator) nodeOf(kind job.Kind, input, other string) job.Node {
 		n.By = pick[int64](g, 1, 2, 100)
 	case job.Distinct:
 		n.Size = pick[int64](g, 50, 100, 300, wholeCase)
-		if g.Job.RevisesInTopic() {
-			n.Size = wholeCase
-		}
 	case job.Union:
 		n.In = append(n.In, other)
 	case job.Timeout:

@@ -89,18 +89,3 @@ func TestShrink_LeavesWhatTheFailureNeeds(t *testing.T) {
 		t.Errorf("want a source and a window, with one record that moves time and one that is late; got\n%s", small)
 	}
 }
-
-func TestCompareLines_OfHastyJobs(t *testing.T) {
-	j := job.Job{Hasty: true, Nodes: []job.Node{{ID: "w", Kind: job.Window, Gap: 50}}}
-	for got, right := range map[string]bool{
-		"w a 0..130 3": true,
-		"w a 0..50 1,w a 80..130 1,w a 0..130~0..50~80..130 3": true,
-		"w a 0..130 2,w a 0..130~0..130 3":                     true,
-		"w a 0..50 1,w a 80..130 1,w a 0..130~0..50 3":         false,
-		"w a 0..130 3,w a 0..130 2":                            false,
-	} {
-		if problems := compareLines(j, []string{"w a 0..130 3"}, strings.Split(got, ",")); (len(problems) == 0) != right {
-			t.Errorf("%s: got the problems %q, want none: %v", got, problems, right)
-		}
-	}
-}

@@ -16,7 +16,7 @@ func ForHelpers(c job.Case) job.Case {
 		c.Job.Hasty, c.Job.Policy, c.Job.Parallelism, c.Job.Guarantee = false, "", 1, "exactly-once"
 		for i := range c.Job.Nodes {
 			n := &c.Job.Nodes[i]
-			n.Early, n.Replaces = 0, false
+			n.Early = 0
 			n.Fails, n.Once, n.Policy, n.Delay = 0, false, "", 0
 		}
 		c.Job.Latest = false
@@ -53,7 +53,7 @@ func (r *Rig) RunHelper(c job.Case, language string) []string {
 		if reply.Error != "" {
 			return []string{"the test helper failed: " + reply.Error}
 		}
-		return compareLines(c.Job, want.Lines, reply.Lines)
+		return differences(want.Lines, reply.Lines)
 	case <-time.After(r.Patience):
 		return []string{"the test helper does not return"}
 	}

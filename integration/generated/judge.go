@@ -111,18 +111,17 @@ func (x *run) judgeTotals(totals []*holdfastv1.OperatorTotals) (problems []strin
 	}
 	expect("skipped", skipped, x.want.Skipped)
 	expect("dead-lettered", deadLettered, x.want.DeadLettered)
-	// In default time a session still takes records, as revisions, while the watermark stands at its last millisecond.
-	revises := func(n job.Node) bool { return n.Lateness+n.Early > 0 || n.Gap > 0 && !x.Job.Strict }
-	if !x.Job.Hasty && !slices.ContainsFunc(x.Job.Nodes, revises) {
+	// The clock causes no revision without a table. With one, a session still takes records while the watermark is at its last millisecond.
+	revises := func(n job.Node) bool {
+		return n.Lateness+n.Early > 0 || x.Job.Table && (x.Job.Hasty || n.Gap > 0 && !x.Job.Strict)
+	}
+	if !slices.ContainsFunc(x.Job.Nodes, revises) {
 		expect("revised results", revised, 0)
 	}
-	if !x.Job.Hasty && !x.Job.Table {
+	if !x.Job.Table {
 		expect("records written", of["out"].GetRecordsOut(), int64(len(x.want.Lines)))
 	}
 	for _, n := range x.Job.Nodes {
-		if n.Kind == job.Distinct && n.Observed && x.Job.RevisesInTopic() {
-			continue // an earlier copy is late if the clock has emitted a later one
-		}
 		expect("late records at "+n.ID, of[n.ID].GetLate(), x.want.Late[n.ID])
 		expect("records in the late output of "+n.ID, of[n.ID].GetLateEmitted(), x.want.LateEmitted[n.ID])
 		if n.Kind == job.Source {

@@ -2,7 +2,6 @@ package generated
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
 )
@@ -12,12 +11,9 @@ import (
 // checkRevisions keeps provisional results from what cannot take them back.
 func (in *inspection) checkRevisions(n job.Node, from stream) error {
 	j := &in.Job
-	takesProvisional := slices.ContainsFunc(n.In, j.Provisional)
 	switch {
 	case n.Early > 0 && (!j.Table || n.Count > 0):
 		return errors.New("how many early results there are depends on pace")
-	case n.Replaces != (j.RevisesInTopic() && n.Observed && n.Kind == job.Window && n.Gap > 0), n.Replaces && in.readers[n.ID] > 0:
-		return errors.New("sessions name those that they replace if Kafka gets their revisions, and only then")
 	case from.delayed && len(n.In) > 1 && in.stragglers:
 		return errors.New("it is left open whether the lateness of one input makes room for stragglers of the other")
 	case !j.Provisional(n.ID):
@@ -32,12 +28,6 @@ func (in *inspection) checkRevisions(n job.Node, from stream) error {
 		return nil
 	case n.Lateness > 0:
 		return errors.New("a sink that appends gets each result within the lateness")
-	case j.Files || !n.Observed || !j.Changes(n.ID):
-		return nil
-	case n.Kind == job.Distinct && !takesProvisional && n.Size == wholeCase && in.readers[n.ID] == 0:
-		return nil // which copy comes first depends on pace, but each key comes once
-	case takesProvisional || n.Kind != job.Window:
-		return errors.New("a topic gets no withdrawals, so it shows only the last result of a window, and pairs that stay")
 	}
 	return nil
 }
@@ -45,7 +35,7 @@ func (in *inspection) checkRevisions(n job.Node, from stream) error {
 // wholeCase is a time to live that is longer than the input of any case.
 const wholeCase = 60_000
 
-// checkHolds makes sure that what cannot take a value back gets each result once, and that the clock fires no timer.
+// checkHolds makes sure that what cannot take a value back gets each result once.
 func (in *inspection) checkHolds(n job.Node, from stream) error {
 	j := &in.Job
 	switch {
@@ -53,8 +43,6 @@ func (in *inspection) checkHolds(n job.Node, from stream) error {
 		return nil
 	case n.Irreversible() && j.Changes(n.In[0]) && (from.requested || !j.Holds(n)):
 		return errors.New("it gets each version of a result")
-	case n.HasOwnTimers() && j.Provisional(n.ID) && !from.held:
-		return errors.New("timers that have fired stay fired")
 	case j.Table || j.Hasty:
 		return nil
 	case from.lagging && (in.stragglers || from.held && in.readers[n.ID] > 0):

@@ -233,8 +233,8 @@ func (in *inspection) checkInput(n job.Node, from stream) error {
 		return errors.New("only in default time do records wait for timers, and only those that are in order and in time")
 	case n.Kind == job.Distinct && in.stragglers:
 		return errors.New("the reference has no rule for stragglers at a distinct")
-	case n.Aggregate == "top" && (n.Count > 0 || n.LateOutput || n.Replaces):
-		return errors.New("top has no count windows and no late output, and names no replaced sessions")
+	case n.Aggregate == "top" && (n.Count > 0 || n.LateOutput):
+		return errors.New("top has no count windows and no late output")
 	case joinsResults(in.Job, n) && windowOfRows(in.Job, n).Aggregate == "top":
 		return errors.New("the ranks of a window are rows of one key and time")
 	case from.ordered:

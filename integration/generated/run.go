@@ -422,6 +422,9 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 		if got < want || got > want && n.Timed() && !x.Job.Hasty {
 			return fmt.Sprintf("the watermark of %s is %d, want %d", n.ID, got, want)
 		}
+		if t := ack.GetTimes(); x.Job.Hasty && t.DataTimeMs != nil && t.GetDataTimeMs() < job.Origin+want {
+			return "the data time of " + n.ID + " lags"
+		}
 		if t := ack.GetTimes(); t.PassedWatermarkMs != nil && t.GetPassedWatermarkMs() < t.GetWatermarkMs() {
 			return "the timers of " + n.ID + " may not have fired yet"
 		}

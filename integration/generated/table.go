@@ -51,7 +51,7 @@ func (x *run) readTable() ([]string, error) {
 // compareResults returns how the rows of the job's table, and the lines of its topic or files, differ from the reference.
 func (x *run) compareResults(rows, lines []string) []string {
 	if x.request.Table == nil {
-		return compareLines(x.Job, x.want.Lines, lines)
+		return differences(x.want.Lines, lines)
 	}
 	problems := differences(x.want.Lines, rows)
 	if x.request.Table.Final {

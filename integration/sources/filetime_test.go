@@ -137,6 +137,17 @@ func TestFiles_ATableHasTheRowsOfItsLastFile(t *testing.T) {
 	r.finish(want...)
 }
 
+func TestFiles_TheEndClosesWindowsInProcessingTime(t *testing.T) {
+	r := newRig(t)
+	r.write("orders.csv", "ann,1", "ann,2", "bob,3")
+	windows := holdfast.Window(holdfast.KeyBy(r.orders(r.files("*.csv")), customer), holdfast.ProcessingTimeSessionWindows(time.Hour))
+	holdfast.Map(holdfast.AggregateWindow(windows, "counts", holdfast.Count[order]()), "lines",
+		holdfast.MapOf(func(c holdfast.WindowResult[string, int64]) (string, error) {
+			return fmt.Sprint(c.Key, " ", c.Value), nil
+		})).PrintTo(r.out)
+	r.finish("ann 2", "bob 1")
+}
+
 func TestFiles_WindowsThatTheEndLeavesOpenAreCounted(t *testing.T) {
 	for name, backend := range map[string]holdfast.StateBackend{"memory": holdfast.MemoryStateBackend{}, "rocksdb": holdfast.RocksDBStateBackend{}} {
 		t.Run(name, func(t *testing.T) {

@@ -81,8 +81,12 @@ const (
 	unread verdict = iota
 	// tolerated results wait until they are final.
 	tolerated
-	// wanted results can be replaced, or the program has asked for them.
-	wanted
+	// replaced results go to an upsert table or are printed.
+	replaced
+	// held results would fill an implicit hold, which is worth it only if another consumer has asked for them.
+	held
+	// requested results are those that the program has asked for.
+	requested
 	// refused results could not be taken back.
 	refused
 )
@@ -162,7 +166,7 @@ func Route(operators []*Operator, s Settings) {
 		if o.Role == DeadLetters {
 			continue
 		}
-		o.WaitsForData = !s.StrictTime && UsesEventTime(o.Definition) && o.EmitsProvisional(false) && o.clock != wanted
+		o.WaitsForData = !s.StrictTime && UsesEventTime(o.Definition) && o.EmitsProvisional(false) && o.clock != replaced && o.clock != requested
 		o.EndsInUpserts = o.Role == Upserting || o.EndsInUpserts && o.withdrawsOwnOutput()
 		for i := range o.Inputs {
 			in := &o.Inputs[i]
@@ -187,9 +191,13 @@ func Route(operators []*Operator, s Settings) {
 // verdictOn returns what the operator makes of an input's results if the clock has made them due.
 func (o *Operator) verdictOn(in *Input) verdict {
 	switch {
-	case in.Revisions, o.Role == Upserting, o.Role == Printing, o.Hold.GetLongestWaitMs() > 0:
-		return wanted
-	case o.Role == Holding && !o.Hold.GetImplicit(), o.HasEventWindows() && o.WaitsForData:
+	case in.Revisions, o.Hold.GetLongestWaitMs() > 0:
+		return requested
+	case o.Role == Upserting, o.Role == Printing:
+		return replaced
+	case o.Hold.GetImplicit():
+		return held
+	case o.Role == Holding, o.HasEventWindows() && o.WaitsForData:
 		return tolerated
 	case o.PassesOn(in), UsesEventTime(o.Definition):
 		return cmp.Or(o.clock, refused)

@@ -210,6 +210,9 @@ func (j *job) tiles() []fact {
 	}
 	if all.Watermark != nil {
 		tile := text(behind(*all.Watermark)).noted(j.heldBack(all.HeldBackBy))
+		if all.DataTime != nil && all.DataTimeHeldBackBy != "" {
+			tile = tile.noted("final results wait for " + plain(j.chains.DataTimeCause(all.DataTimeHeldBackBy)))
+		}
 		if lag, isBehind := strings.CutSuffix(tile.Text, " behind"); isBehind { // a tile has room for one line
 			tile = text(lag).noted("behind, " + tile.Note)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 	simplev1 "github.com/holdfast-io/holdfast/proto/holdfast/simple/v1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
+	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
 const (
@@ -135,6 +136,9 @@ func (b *planner) final(step rounds.Step, f *simplev1.Final, arguments []chain.I
 
 // withHolds returns the arguments of a function, and adds holds before a keyed or asynchronous function.
 func (b *planner) withHolds(s *simplev1.Step, uid string, arguments []chain.Input[row]) []chain.Input[row] {
+	if s.GetName() == resultflow.PrintName && len(arguments) == 1 { // the node marks the lines of revisions
+		b.keepProvisionalValues(s, arguments[0])
+	}
 	if !slices.ContainsFunc(s.GetInputs(), isKeyed) && s.GetFunction().GetCapacity() == 0 {
 		return arguments
 	}

@@ -24,8 +24,8 @@ type unfinished struct {
 }
 
 const (
-	openWindows = "keys with a window that is not complete: %d. The end of the input does not close windows by count or by processing time, " +
-		"so their values are in no result until a later run completes them. Windows by event time close at the end"
+	openWindows = "keys with a window that is not complete: %d. The end of the input does not close windows by count, and a drain " +
+		"does not close those by processing time either, so their values are in no result until a later run completes them"
 	pendingTimers = "timers of processing time that have not fired: %d. Timers of event time fire at the end"
 )
 

@@ -147,7 +147,7 @@ var times = []scenario{
 		r.send(&holdfastv1.HostMessage_Watermark{Watermark: &holdfastv1.Watermark{FencingToken: r.token, TimeMs: 5000, DataTimeMs: new(int64(1000))}})
 		r.prints("a@1000=1")
 		r.sendAt(1200, "a")
-		r.prints("a@1000=2")
+		r.prints("a@1000=2 (revision)")
 		r.watermark(6000)
 		r.passesTime(6000)
 		r.sendAt(1300, "a")

@@ -228,8 +228,8 @@ class DataStream:
         lasts through `key_by` and stateless functions.
 
         Without it, Kafka, keyed functions and other consumers that cannot take a result back get it once, when records show that
-        it is complete. If the window has another such consumer, put `final` before that one. Files and tables without a key always
-        wait. Early results, and those within the allowed lateness, never wait."""
+        it is complete. Files and tables without a key always wait. If the window also feeds another sink that appends, put `final`
+        before that one. Early results, and those within the allowed lateness, never wait."""
         stream = copy(self)
         stream._inputs = [replace(given, revisions=True) for given in self._inputs]
         return stream
@@ -357,9 +357,10 @@ class DataStream:
 
     def print(self, file: TextIO | None = None) -> DataStreamSink:
         """Writes each value as a line, to standard output by default. With checkpoints, lines are written at once, so a restart
-        may repeat lines. Without checkpoints, a line is written once the state changes that led to it are durable."""
+        may repeat lines. Without checkpoints, a line is written once the state changes that led to it are durable. The line
+        of a result that replaces an earlier one ends with "(revision)"."""
         node = Node(self._env.free_uid(f"{self._node.uid}-print"), PRINT_NAME)
-        return self._sink(node, lambda _: Lines(node.uid, file))
+        return self._sink(node, lambda task: Lines(node.uid, file, task.revised if node.flow.provisional else None))
 
     def sink_to(self, sink: Any, serializer: Callable[[Any], Any] | None = None, uid: str = "") -> DataStreamSink:
         """Writes each value to a KafkaSink, a FileSink, a PostgresSink or a ConnectorSink.

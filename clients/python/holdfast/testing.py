@@ -200,7 +200,7 @@ class StreamTest:
         if number == len(self._results):
             self._results.append(_Results(self))
         results, node = self._results[number], Node(env.free_uid("seen"), "Sink")
-        env.add(node).read(stream._without_keys())
+        env.add(node).read(stream.with_revisions()._without_keys())
         node.flow.takes_withdrawals = True
 
         def build(task: Task, _: Any, behind: Stage | None) -> Any:

@@ -176,9 +176,8 @@ def windowed(
         words.key_by(str).process(per_minute)
 
     The function returns one value, or yields any number. The other arguments are those of WindowedStream. Open windows find their
-    aggregates by name, so a new version of the program may reorder, add and remove aggregates. An added aggregate covers only
-    later values. So in an open window that gets no further value, an added Count is 0, and an added Sum, Min, Max or Average is
-    None.
+    aggregates by name, so a new version of the program may reorder, add and remove aggregates. An added aggregate is None in
+    the windows that already had values.
     """
 
     def decorate(function: Callable[..., Any]) -> WindowOperator:

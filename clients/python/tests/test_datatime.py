@@ -25,7 +25,7 @@ NOW, HOUR = 1_800_000_000_000, 3_600_000
 
 def counts(env, source, results):
     windows = env.from_source(source).key_by(str).window(hf.TumblingEventTimeWindows.of(1000)).count(shown, uid="counter")
-    windows.map(lambda result: results.put(result) or result, uid="show").key_by(lambda _: "k").window(hf.TumblingEventTimeWindows.of(9000)).count(uid="meet").map(results.put)
+    windows.map(lambda result: results.put(result) or result, uid="show").key_by(lambda _: "k").window(hf.TumblingEventTimeWindows.of(9000)).count(uid="meet").with_revisions().map(results.put)
 
 
 def totals(message):

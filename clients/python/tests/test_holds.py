@@ -6,7 +6,6 @@ from typing import Any
 import pytest
 
 import holdfast as hf
-from holdfast.engine.chain import resultflow
 from holdfast.testing import StreamTest
 
 SECONDS = hf.TumblingEventTimeWindows.of(1000)
@@ -52,8 +51,14 @@ CONSUMERS: dict[str, Step] = {
 }
 
 
+def by_clock(rows: hf.DataStream) -> hf.DataStream:
+    """Adds a consumer that asks for revisions, so that the holds of the others have something to hold."""
+    rows.with_revisions().map(word)
+    return rows
+
+
 def paused(build: Step) -> StreamTest:
-    """Returns a test in which the clock has closed a window, and another record has revised it."""
+    """Returns a test in which the clock has passed a window, and another record has come for it."""
     test = StreamTest(build)
     test.send("a", at=100)
     test.watermark(5000, data_time=0)
@@ -62,8 +67,9 @@ def paused(build: Step) -> StreamTest:
 
 
 @pytest.mark.parametrize("name", CONSUMERS)
-def test_a_consumer_gets_each_result_once(name: str) -> None:
-    test = paused(lambda words: CONSUMERS[name](counts(words)))
+@pytest.mark.parametrize("source", [counts, lambda words: by_clock(counts(words))], ids=["waits", "held"])
+def test_a_consumer_gets_each_result_once(name: str, source: Step) -> None:
+    test = paused(lambda words: CONSUMERS[name](source(words)))
     test.restart()
     assert test.output() == []
     test.watermark(5000)
@@ -74,7 +80,6 @@ def test_a_consumer_gets_each_result_once(name: str) -> None:
 def test_a_consumer_may_ask_for_revisions(name: str) -> None:
     test = paused(lambda words: CONSUMERS[name](counts(words).with_revisions().rebalance().map(tuple)))
     assert test.output() == [("a", 0, 1), ("a", 0, 2)]
-    assert resultflow.notice(test._env._nodes, False) == ""
 
 
 def test_revisions_go_only_to_the_stream_that_asks() -> None:
@@ -86,29 +91,51 @@ def test_revisions_go_only_to_the_stream_that_asks() -> None:
     assert (len(test.output(0)), len(test.output(1))) == (2, 0)
 
 
-def test_a_wait_ends_and_a_later_change_is_reported() -> None:
-    test = paused(lambda words: keyed_function(counts(words)))
-    assert "with_revisions()" in test.notices("f-hold")["final-waits"]
-    test.pass_time(MAX_IDLE_LAG)
-    assert test.output() == [("a", 0, 2)]
+@pytest.mark.parametrize("source", [counts, lambda words: by_clock(counts(words))], ids=["waits", "held"])
+def test_the_clock_ends_no_wait(source: Step) -> None:
+    test = paused(lambda words: keyed_function(source(words)))
+    test.pass_time(10 * MAX_IDLE_LAG)
     test.send("a", at=300)
+    assert test.output() == []
     test.end()
     assert test.output() == [("a", 0, 3)]
-    assert "max-idle-lag" in test.notices("f-hold")["changed-after-wait"]
 
 
-def test_the_end_of_a_wait_releases_earlier_results_first() -> None:
-    test = StreamTest(lambda words: keyed_function(counts(words)))
-    test.send("a", at=1100)
-    test.watermark(5000, data_time=0)
-    test.pass_time(MAX_IDLE_LAG // 2)
-    test.send("a", at=100)
-    test.pass_time(MAX_IDLE_LAG // 2)
-    assert test.output() == [("a", 0, 1), ("a", 1000, 1)]
+def waiting(build: Callable[[hf.DataStream], Any]) -> list[str]:
+    """Returns the uids of the operators that wait for the data."""
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    build(env.from_collection(["a"]))
+    return [one.uid for one in env.job_spec("job").operators if one.waits_for_data]
+
+
+def to_topic(rows: hf.DataStream) -> None:
+    rows.sink_to(hf.KafkaSink("out", {"bootstrap.servers": "nowhere"}))
+
+
+def to_table(rows: hf.DataStream) -> None:
+    rows.sink_to(hf.PostgresSink("postgresql://nowhere/db", "out", key=["word"]))
+
+
+def to_files(rows: hf.DataStream) -> None:
+    rows.sink_to(hf.FileSink("out", hf.Json()), uid="files")
+
+
+@pytest.mark.parametrize(("consumers", "waits"), [
+    ([to_topic], True), ([to_files], True), ([keyed_function], True), ([lambda rows: rows.map(word)], True),
+    ([to_table], False), ([lambda rows: rows.map(word).print()], False), ([to_table, to_topic], True), ([to_table, to_files], True),
+    ([lambda rows: to_topic(rows.with_revisions().map(word))], False), ([lambda rows: to_topic(rows.final(1000))], False),
+    ([lambda rows: rows.final().print()], True), ([to_table, lambda rows: to_topic(rows.final())], False),
+])
+def test_the_clock_closes_a_window_only_if_all_its_results_can_be_replaced(consumers: list[Step], waits: bool) -> None:
+    assert waiting(lambda words: [consume(rows) for rows in [counts(words)] for consume in consumers]) == ["counts"] * waits
+
+
+def test_a_table_join_gets_no_row_that_the_clock_has_made() -> None:
+    assert waiting(lambda words: words.key_by(str).join_table(counts(words).key_by(word), max).print()) == ["counts"]
 
 
 def test_a_final_value_does_not_overtake_a_held_one() -> None:
-    test = StreamTest(lambda words, rows: keyed_function(counts(words).union(rows).map(tuple)))
+    test = StreamTest(lambda words, rows: keyed_function(by_clock(counts(words)).union(rows).map(tuple)))
     test.send("a", at=100, to="words")
     test.watermark(5000, data_time=0)
     test.send(("a", 1, 0), ("b", 0, 0), ("a", 2, 0), at=999, to="rows")
@@ -129,7 +156,7 @@ def test_results_within_the_lateness_pass_at_once(consumer: Step, strict: bool) 
 
 
 def test_a_requested_result_releases_earlier_ones() -> None:
-    test = paused(lambda words: keyed_function(counts(words, 60_000)))
+    test = paused(lambda words: keyed_function(by_clock(counts(words, 60_000))))
     test.watermark(5000)
     test.send("a", at=1100)
     assert test.output() == [("a", 0, 2), ("a", 1000, 1)]
@@ -147,10 +174,10 @@ def test_a_session_waits_for_a_record_at_its_very_end() -> None:
     assert test.output() == [("a", 2)]
 
 
-def test_a_value_that_cannot_be_stored_passes_at_once() -> None:
+def test_a_result_that_waits_in_its_window_need_not_be_stored() -> None:
     test = paused(lambda words: keyed_function(counts(words).map(lambda row: (*row, lambda: 0))))
-    assert [row[2] for row in test.output()] == [1, 2]
-    assert "cannot-hold" in test.notices("f-hold")
+    test.watermark(5000)
+    assert [row[2] for row in test.output()] == [2]
 
 
 def test_holds_follow_the_uid_and_the_settings_of_their_consumer() -> None:
@@ -177,8 +204,8 @@ class Alarm(hf.KeyedProcessFunction):
         yield timestamp
 
 
-def test_timers_after_final_wait_for_the_data() -> None:
-    test = paused(lambda words: words.final().key_by(str).process(Alarm()))
+def test_timers_wait_for_the_data() -> None:
+    test = paused(lambda words: words.key_by(str).process(Alarm()))
     test.pass_time(10 * MAX_IDLE_LAG)
     test.restart()
     assert (test.output(), test.timers("a")) == (["value", "value"], [1100, 1200])
@@ -188,20 +215,12 @@ def test_timers_after_final_wait_for_the_data() -> None:
     assert test.output() == [1200]
 
 
-def test_timers_without_a_hold_follow_the_watermark() -> None:
-    assert paused(lambda words: words.key_by(str).process(Alarm())).output() == ["value", 1100, "late", 1200]
-
-
-def test_time_waits_only_a_little_longer_than_the_values() -> None:
-    test = paused(lambda words: counts(words).key_by(word).process(Alarm()))
+def test_time_waits_only_a_little_longer_than_the_longest_wait() -> None:
+    test = paused(lambda words: counts(words).final(MAX_IDLE_LAG).key_by(word).process(Alarm()))
     test.pass_time(MAX_IDLE_LAG + 5000)
     assert test.output() == ["value", 1999]
 
 
 def test_a_function_without_timers_sees_data_time_too() -> None:
-    test = paused(lambda words: words.final().process(lambda _, ctx: [ctx.timer_service().current_watermark()]))
+    test = paused(lambda words: words.process(lambda _, ctx: [ctx.timer_service().current_watermark()]))
     assert test.output()[-1] == 0
-
-
-def test_a_revision_without_its_first_version_is_reported() -> None:
-    assert "is_revision" in paused(lambda words: keyed_function(counts(words))).notices("f-hold")["revision-mark"]

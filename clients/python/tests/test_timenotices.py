@@ -37,7 +37,11 @@ def test_the_clock_as_event_time(emits, windowed, told):
 
 @pytest.mark.parametrize(("wait", "data_time", "told"), [((), 0, True), ((), None, False), ((timedelta(seconds=30),), 0, False)])
 def test_final_waits_for_a_silent_input(wait, data_time, told):
-    test = StreamTest(lambda values: values.key_by(str).window(MINUTES).count().final(*wait, uid="final"))
+    def build(values):
+        counts = values.key_by(str).window(MINUTES).count()
+        return counts, counts.final(*wait, uid="final")
+
+    test = StreamTest(build)
     test.send("a", at=1)
     test.watermark(60_000, data_time)
     assert ("final-waits" in test.notices("final")) == told

@@ -33,7 +33,7 @@ def test_aggregates_are_found_by_their_names(new, result):
     assert test.output() == [result]
 
 
-def test_an_added_aggregate_of_a_window_without_further_values_is_empty():
+def test_an_added_aggregate_is_none_in_the_windows_that_had_values():
     sliding = hf.SlidingEventTimeWindows.of(20, 10)
     test = StreamTest(named(sliding, count=hf.Count()))
     test.send(1, at=0)
@@ -41,7 +41,7 @@ def test_an_added_aggregate_of_a_window_without_further_values_is_empty():
     test.send(4, at=10)
     test.restart()
     test.end()
-    assert test.output() == [dict(count=1, n=0, mean=None), dict(count=2, n=1, mean=4.0), dict(count=1, n=1, mean=4.0)]
+    assert test.output() == [dict(count=1, n=None, mean=None), dict(count=2, n=None, mean=None), dict(count=1, n=1, mean=4.0)]
 
 
 @pytest.mark.parametrize("new, why", [

@@ -95,12 +95,12 @@ def test_a_released_record_that_fails_is_undone_alone():
     assert test.totals("timeouts")["skipped"] == 1
 
 
-def test_a_record_that_cannot_be_stored_overtakes_with_a_notice():
-    test = StreamTest(timeouts)
+def test_a_record_that_cannot_be_stored_fails():
+    test = StreamTest(timeouts, configure=lambda env: env.on_record_error(hf.skip()))
     send(test, 0)
     test.send(("a", "locked", threading.Lock()), at=20)
-    assert test.output() == [(0, False), ("locked", False)]
-    assert "pickle" in test.notices("timeouts")["timer-overtaken"]
+    assert test.output() == [(0, False)]
+    assert "pickle" in test.notices("timeouts")["failed"]
 
 
 def test_a_wrong_timestamp_does_not_wait():

@@ -12,7 +12,6 @@ from holdfast import (
     TumblingEventTimeWindows,
     TumblingProcessingTimeWindows,
 )
-from holdfast.engine.chain import resultflow
 from holdfast.engine.window.contents import Contents
 from holdfast.testing import StreamTest
 
@@ -145,21 +144,9 @@ def test_early_results_are_added_once():
     assert test.output() == [("all", 0, 60_000, 6)]
 
 
-def test_without_room_inputs_are_taken_as_final_and_their_changes_are_late():
-    test = StreamTest(lambda words: sums(counts(words)))
-    test._task.time.has_room = False
-    test.send("a", at=100)
-    pause(test, 5000)
-    test.send("a", at=200)
-    test.end()
-    assert test.standing() == [("a", 0, 60_000, 1)]
-    assert test.totals("sums")["late"] == 1
-    assert "no-room-for-provisional" in test.notices("sums")
-
-
 def test_a_withdrawn_row_leaves_the_table_of_a_join():
     def build(words, orders):
-        table = counts(words).filter(lambda row: row[3] == 1).map(lambda row: row[:2])
+        table = counts(words).with_revisions().filter(lambda row: row[3] == 1).map(lambda row: row[:2])
         return orders.key_by(str).join_table(table, lambda order, start: (order, start), how="left")
 
     test = StreamTest(build)
@@ -230,9 +217,14 @@ def test_what_a_keyed_function_makes_of_a_revision_is_late():
     assert test.totals("sums")["late"] == 1
 
 
-def test_a_window_in_processing_time_is_warned_of_revisions():
+def test_a_window_in_processing_time_gets_each_result_once():
     test = StreamTest(lambda words: sums(counts(words), TumblingProcessingTimeWindows.of(1000)))
-    assert "'sums'" in resultflow.notice(test._env._nodes, False)
+    test.send("a", at=100)
+    pause(test, 5000)
+    test.send("a", at=200)
+    test.watermark(5000)
+    test.pass_time(1000)
+    assert [row[3] for row in test.output()] == [2]
 
 
 def test_a_value_right_after_the_last_millisecond_joins_a_session_at_any_pace():

@@ -240,15 +240,14 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Delays each value until the value can no longer change, and then emits it once. Put `final` before anything that acts on the
-   * result of a window or a join, such as an alert. A result is provisional as long as later records may still change it. This
-   * happens, for example, when the clock closes a window during a pause in the input. `final` holds such a value for as long as
-   * necessary, and drops any value that is withdrawn. After `longestWait` ms, a value is emitted anyway. If the result changes
-   * later, the new version is emitted too, and the job reports the late change. At the end of the input, `final` emits all
-   * remaining values.
+   * Delays each value until the value can no longer change, and then emits it once. Results for a consumer that cannot take them
+   * back wait for the data by default. Use `final` to wait for the end of a window's allowed lateness or early results too, or on
+   * one branch of a window whose other branch, such as an upsert table, should follow the clock. `final` drops any value that is
+   * withdrawn, and emits all remaining values at the end of the input.
    *
-   * After `final`, event-time timers wait for the data too, so a pause of the input fires none before `longestWait` has passed. For
-   * that purpose, `final` may follow a source directly.
+   * With `longestWait`, a value is emitted that many ms after the clock has closed its window, so the last window of a silent input
+   * has a result. If the result changes later, the new version is emitted too, and the job reports the late change. The event-time
+   * timers after `final` then wait for the data only that long. For that purpose, `final` may follow a source directly.
    */
   final(options: OperatorOptions & { longestWait?: number } = {}): Stream<T> {
     const edges = new Stream(this.taps, this.codec).edges(0, encodeWith(this.codec))
@@ -257,8 +256,9 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Gives each version of a provisional result at once to the keyed functions, asynchronous calls and count windows that read this
-   * stream, also through `keyBy` and stateless functions. By default they get each result once, when it is final.
+   * Asks for the results of a window or a join as soon as the clock closes it, and again whenever they change. The request lasts
+   * through `keyBy` and stateless functions. By default, Kafka, keyed functions and other consumers that cannot take a result back
+   * get it once, when records show that it is complete. Files and tables without a key always wait.
    */
   withRevisions(): Stream<T> {
     const taps = this.taps.map((tap) => {

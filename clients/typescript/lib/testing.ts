@@ -85,7 +85,7 @@ export class TestRun {
     this.#times = job.plan.steps.map(() => ({ watermark: -Infinity, dataTime: -Infinity }))
     this.#strict = ["strict-time", "flink-semantics"].some((name) => isOn(name, job.plan.settings))
     this.#keyed = job.plan.steps.map(() => new Map())
-    this.#lags = lagsOf(job.plan.steps, this.#strict, job.plan.settings)
+    this.#lags = lagsOf(job.plan.steps, this.#strict)
     this.#edges = job.plan.steps.flatMap(({ inputs }, to) =>
       inputs.map((input, index) => {
         const wait = this.#lags[to]?.waits[index]
@@ -136,8 +136,8 @@ export class TestRun {
 
   /**
    * Advances event time, or the clock for timers and TTLs (which starts at 0), and fires the due timers. All times are ms since
-   * 1970. `idleUntil` advances the watermark as the clock does while the input is idle: later records for the windows that
-   * `idleUntil` closes then produce revisions.
+   * 1970. `idleUntil` advances the watermark as the clock does while the input is idle. It fires no timers, and closes only the
+   * windows whose results can be replaced. Later records for those windows produce revisions.
    */
   async advance({
     watermark = -Infinity,
@@ -155,11 +155,12 @@ export class TestRun {
     if (newest > (this.#watermarks.at(-1)?.watermark ?? -Infinity))
       this.#watermarks.push({ watermark: newest, clock: this.#clock })
     for (const [step, times] of this.#times.entries()) {
-      const dataTime = Math.max(times.dataTime, watermark - (this.#lags[step]?.lag ?? 0))
+      const lags = this.#lags[step]
+      const dataTime = Math.max(times.dataTime, watermark - (lags?.lag ?? 0))
       for (const { hold } of this.#edges.filter(({ to }) => to === step)) await hold?.release(dataTime, this.#clock)
       for (const keyed of this.#keyed[step]?.values() ?? []) await keyed.settle?.()
       const before = times.watermark
-      times.watermark = Math.max(dataTime, this.#sourceWatermark(step))
+      times.watermark = lags?.waitsForData ? dataTime - lags.grace : Math.max(dataTime, this.#sourceWatermark(step))
       times.dataTime = dataTime
       const risen = times.watermark > before
       const isDue = ({ time, clock, waits }: Due) => time <= this.#now(step, clock) && (clock === "processing" || risen || !waits)
@@ -176,9 +177,9 @@ export class TestRun {
     }
   }
 
-  /** Returns the watermark of the sources. A function after a hold gets the one from before its wait for the data. */
+  /** Returns the watermark of the sources. A function gets the one from before its wait for the data. */
   #sourceWatermark(step: number): number {
-    const wait = this.job.plan.steps[step]?.function && this.#lags[step]?.timeWait
+    const wait = this.job.plan.steps[step]?.function && (this.#lags[step]?.timeWait || (this.#strict ? 0 : Infinity))
     const until = wait ? this.#clock - wait - TIME_WAIT_MARGIN : this.#clock
     return this.#watermarks.findLast(({ clock }) => clock <= until)?.watermark ?? -Infinity
   }

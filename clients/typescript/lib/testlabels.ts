@@ -46,22 +46,27 @@ export interface Lags {
   takesProvisional: boolean
   /** How each input is held, if at all. */
   waits: (Wait | undefined)[]
-  /** How long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold comes before the step. */
+  /** The longest wait of any final step upstream, in ms, or 0 if there is none. */
   timeWait: number
+  /** Whether the step is a window or a join whose results the clock must not make due. */
+  waitsForData: boolean
+  /** By how many ms the watermark of such a step trails its data time. A session ends only once no value can join it. */
+  grace: number
 }
 
+/** What consumers make of results that the clock has made due. The highest verdict counts (docs/internals/timing.md). */
+const [UNREAD, TOLERATED, REPLACED, HELD, REQUESTED, REFUSED] = [0, 1, 2, 3, 4, 5]
+
 /** Computes the lags of all steps, as a node does. */
-export function lagsOf(steps: Step[], strict: boolean, settings: Record<string, string>): Lags[] {
-  const found: (Lags & { provisional: boolean })[] = []
+export function lagsOf(steps: Step[], strict: boolean): Lags[] {
+  const found: (Lags & { provisional: boolean; verdict: number })[] = []
   const isProvisional = (input: Input) => found[input.step]?.provisional && !(steps[input.step]?.window && input.output)
   for (const step of steps) {
     const { join, window } = step
     const inputs = step.inputs.filter((input) => join?.kind !== JoinKind.TABLE || !input.argument)
     const before = inputs.flatMap((input) => found[input.step] ?? [])
     const takes = inputs.some(isProvisional)
-    const waits = step.inputs.map((input) =>
-      step.final || isProvisional(input) ? waitOf(step, input, strict, settings) : undefined,
-    )
+    const waits = step.inputs.map((input) => (step.final || isProvisional(input) ? waitOf(step, input, strict) : undefined))
     const by = window?.assigner ?? join?.assigner
     const byEventTime = !!by && !by.count && !by.processingTime
     const makes = byEventTime || join?.kind === JoinKind.TABLE_AS_OF || (join?.kind === JoinKind.INTERVAL && join.leftOuter)
@@ -72,27 +77,47 @@ export function lagsOf(steps: Step[], strict: boolean, settings: Record<string, 
       ownLag: Number((window ?? join)?.allowedLatenessMs ?? 0) + grace,
       takesProvisional: takes,
       waits,
-      timeWait: Math.max(0, ...before.map(({ timeWait }) => timeWait), ...waits.map((wait) => wait?.longest ?? 0)),
+      timeWait: Math.max(0, ...before.map(({ timeWait }) => timeWait), step.final ? (waits[0]?.longest ?? 0) : 0),
+      waitsForData: false,
+      grace,
+      verdict: UNREAD,
       provisional: makes || (takes && (isStateless(step) || (!!join && !by))),
     })
+  }
+  for (const [index, lags] of [...found.entries()].reverse()) {
+    const step = steps[index] as Step
+    lags.waitsForData = !strict && lags.provisional && usesEventTime(step) && ![REPLACED, REQUESTED].includes(lags.verdict)
+    for (const [number, input] of step.inputs.entries()) {
+      const from = found[input.step]
+      if (from && isProvisional(input)) from.verdict = Math.max(from.verdict, verdictOn(step, number, lags))
+    }
   }
   return found
 }
 
-const UNITS: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 }
+function usesEventTime({ window, join }: Step): boolean {
+  const by = window?.assigner ?? join?.assigner
+  return (!!window || (!!join && join.kind !== JoinKind.TABLE)) && !by?.count && !by?.processingTime
+}
+
+/** Returns what a step makes of the results of one input if the clock has made them due. */
+function verdictOn(step: Step, number: number, own: Lags & { verdict: number }): number {
+  const input = step.inputs[number]
+  if (input?.revisions || Number(step.final?.longestWaitMs ?? 0)) return REQUESTED
+  if (step.name === "Sink: Print" || step.connectorSink?.properties.key) return REPLACED
+  if (step.final || (own.waitsForData && (step.window || step.join?.assigner))) return TOLERATED
+  if (own.waits[number]) return HELD
+  const passesOn = isStateless(step) || usesEventTime(step) || (!!step.join && !input?.argument)
+  return (passesOn && own.verdict) || REFUSED
+}
 
 /** Returns how a step holds the provisional values of an input, or undefined if it takes them at once. */
-function waitOf(step: Step, input: Input, strict: boolean, settings: Record<string, string>): Wait | undefined {
+function waitOf(step: Step, input: Input, strict: boolean): Wait | undefined {
   const { final, connectorSink, function: f, window } = step
   if (final) return { longest: Number(final.longestWaitMs) || Infinity, implicit: false, keyed: false, counted: false }
   const [keyed, counted] = [!!input.keyType, !!window?.assigner?.count]
   const appends = connectorSink && connectorSink.connector !== "program" && !connectorSink.properties.key
   const irreversible = counted || (f && (f.capacity || step.inputs.some(({ keyType }) => keyType)))
   const holds = appends || (irreversible && !input.revisions && !strict)
-  return holds ? { longest: maxIdleLag(settings), implicit: true, keyed, counted } : undefined
-}
-
-function maxIdleLag(settings: Record<string, string>): number {
-  const [, count = "5", unit = "m"] = /^\s*(\d+)\s*(ms|milli|[smhd]|$)/.exec(settings["pipeline.max-idle-lag"] ?? "") ?? []
-  return Number(count) * (UNITS[unit] ?? 1)
+  return holds ? { longest: Infinity, implicit: true, keyed, counted } : undefined
 }

@@ -140,7 +140,7 @@ test("records that come after a pause revise their windows", async () => {
     [tumbling, { start: 0, end: 10 }, { start: 0, end: 10, replaces: [] }],
     [sessions, { start: 1, end: 11 }, { start: 1, end: 12, replaces: [{ start: 1, end: 11 }] }],
   ] as const) {
-    const run = await start(windows)
+    const run = await start(windows.withRevisions())
     await run.send([{ value: "a", timestamp: 1 }])
     await run.advance({ idleUntil: 50 })
     await run.send([{ value: "a", timestamp: 2 }])

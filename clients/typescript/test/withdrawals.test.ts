@@ -19,7 +19,7 @@ const sums = (rows: ReturnType<typeof counts>, windows: hf.Windows = { size: 60_
 /** Runs a stream into the sink "sink", and its final results into "once". */
 async function start(stream: hf.Stream<string>, options: Partial<hf.JobOptions> = {}, longestWait = 0) {
   stream.final({ longestWait }).toKafka({ ...kafka, uid: "once" })
-  const run = await TestRun.start(stream.toKafka(kafka).job({ name: "test", ...options }))
+  const run = await TestRun.start(stream.withRevisions().toKafka(kafka).job({ name: "test", ...options }))
   const values = (records: { value?: string }[]) => records.map(({ value }) => value)
   return {
     run,
@@ -153,16 +153,34 @@ for (const [name, consume] of Object.entries(consumers)) {
   })
 }
 
-test("the end of an implicit wait releases the results of a key in the order of time", async () => {
-  const starts = byKey(counts()).process({}, (row) => `${row.start}`)
-  const { run, send, standing } = await start(starts, { settings: { "pipeline.max-idle-lag": "10 s" } })
+test("the clock ends no wait of a keyed function", async () => {
+  const { run, send, standing } = await start(byKey(counts()).process({}, (row) => `${row.start}`))
   await send("a", 1100)
   await run.advance({ idleUntil: 5000 })
-  await run.advance({ clock: 9000 })
+  await run.advance({ clock: 3_600_000 })
   await send("a", 100)
   assert.deepEqual(standing(), [])
-  await run.advance({ clock: 10_000 })
+  await run.advance({ watermark: 2000 })
   assert.deepEqual(standing(), ["0", "1000"])
+})
+
+test("a pause gives a topic no result, and fires no timer", async () => {
+  const alarms = words().process({}, (_word, _states, context) => context.setTimer({ time: 500 }), { onTimer: () => "alarm" })
+  for (const [stream, result] of [
+    [counts().map(({ value }) => `${value}`), "2"],
+    [alarms, "alarm"],
+  ] as const) {
+    const run = await TestRun.start(stream.toKafka(kafka).job({ name: "test" }))
+    await run.send([{ value: "a", timestamp: 100 }])
+    await run.advance({ idleUntil: 5000 })
+    await run.send([{ value: "a", timestamp: 200 }])
+    assert.deepEqual(run.written(), [])
+    await run.advance({ watermark: 999 })
+    assert.deepEqual(
+      run.written().map(({ value }) => value),
+      [result],
+    )
+  }
 })
 
 test("timers after final wait for the data, or for the longest wait", async () => {

@@ -79,8 +79,6 @@ type Node struct {
 	Zone     string `json:"zone,omitempty"`
 	// Early is the time between early results.
 	Early int64 `json:"early,omitempty"`
-	// Replaces makes the tag of a revised session also name the sessions that it replaces.
-	Replaces bool `json:"replaces,omitempty"`
 	// Reversed names the aggregates of "named" in the other order.
 	Reversed bool `json:"reversed,omitempty"`
 
@@ -141,9 +139,6 @@ type Job struct {
 	// Results are written without them.
 	Padding int `json:"padding,omitempty"`
 }
-
-// RevisesInTopic reports whether the clock can cause results that go straight to a topic.
-func (j *Job) RevisesInTopic() bool { return j.Hasty && !j.Table && !j.Files }
 
 // Node returns the node with an id, or nil.
 func (j *Job) Node(id string) *Node {

@@ -53,6 +53,7 @@ type run struct {
 	// results has the items that were observed, by the name of their stream.
 	results    map[string][]item
 	unsuitable string
+	oneClock   bool
 }
 
 // operator is the state of one node.
@@ -88,7 +89,7 @@ func Run(c job.Case) (Outcome, error) { return compute(c, false) }
 func RunWithOneClock(c job.Case) (Outcome, error) { return compute(c, true) }
 
 func compute(c job.Case, oneClock bool) (Outcome, error) {
-	r := &run{job: c.Job, operators: map[string]*operator{}, newest: map[string][]int64{}, possible: map[int64]bool{}}
+	r := &run{job: c.Job, oneClock: oneClock, operators: map[string]*operator{}, newest: map[string][]int64{}, possible: map[int64]bool{}}
 	r.Emitted, r.Late, r.LateEmitted = map[string]int64{}, map[string]int64{}, map[string]int64{}
 	r.results = map[string][]item{}
 	for _, n := range c.Job.Nodes {
@@ -187,9 +188,9 @@ func (r *run) pass(records []job.Record, timeOf func(source *operator) int64) {
 				o.take(it, side)
 			}
 			if o.Kind != job.TableJoin || side == 0 {
-				watermark = min(watermark, from.watermark-from.delay())
+				watermark = min(watermark, from.watermark-from.lag())
 				watermarks[n.ID] = min(watermarks[n.ID], watermarks[id])
-				o.delayed = o.delayed || from.delayed || from.delay() > 0
+				o.delayed = o.delayed || from.delayed || from.lag() > 0
 			}
 		}
 		if watermark > o.watermark {

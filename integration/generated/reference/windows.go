@@ -29,15 +29,24 @@ type kept struct {
 func (o *operator) due(w *window) int64 { return w.end - 1 + o.delay() }
 
 // delay returns how long the node holds results back. A table keeps only the last result of a window, so in a job with a table each
-// window waits until it is given up and emits one result, and the nodes after it wait too. So it is in a hasty job.
+// window waits until it is given up and emits one result. So it is in a hasty job. A session also waits for an item at its very end.
 func (o *operator) delay() int64 {
-	switch {
-	case !o.run.job.Table && !o.run.job.Hasty:
-		return 0
-	case o.guardsSessions():
-		return o.Lateness + 1
+	var delay int64
+	if o.run.job.Table || o.run.job.Hasty {
+		delay = o.Lateness
 	}
-	return o.Lateness
+	if o.guardsSessions() {
+		delay++
+	}
+	return delay
+}
+
+// lag returns how long the nodes after this one wait for its results. In default time they wait until none can change.
+func (o *operator) lag() int64 {
+	if o.run.job.Strict || o.run.job.Table || o.run.job.Hasty {
+		return o.delay()
+	}
+	return o.delay() + o.Lateness
 }
 
 // guardsSessions reports whether the node has sessions that never touch or overlap. In strict time, and without withdrawals, they may.
@@ -131,8 +140,8 @@ func (o *operator) session(s *state, time int64) *window {
 				o.run.unsuitable = fmt.Sprintf("a session of %s may or may not be closed at %d", o.ID, later)
 			}
 		}
-		if o.Lateness == 0 && o.due(w) <= o.watermark && slices.ContainsFunc(o.run.job.Nodes, func(n job.Node) bool { return slices.Contains(n.In, o.ID) }) {
-			o.run.unsuitable = "a reader of " + o.ID + " gets a session that changes in its last millisecond"
+		if o.run.oneClock && !o.run.job.Table && o.guardsSessions() && o.watermark == w.end-1 {
+			o.run.unsuitable = "a test helper shows the revisions of " + o.ID + ", whose session changes in its last millisecond"
 		}
 		merged.start, merged.end = min(merged.start, w.start), max(merged.end, w.end)
 		merged.values = append(merged.values, w.values...)

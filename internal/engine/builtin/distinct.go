@@ -94,16 +94,13 @@ func (d *distinct) take(row rounds.Row) error {
 		provisional.Late(d.op, "", "runs", row)
 		return nil
 	}
-	kept := false
 	if a.Provisional {
-		if kept, err = d.inputs.Keep(&a, row.Value); err != nil {
-			return err
-		}
+		err = d.inputs.Keep(&a, row.Value)
+	} else {
+		err = d.addFinal(at, row.Value)
 	}
-	if !kept {
-		if err := d.addFinal(at, row.Value); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
 	return d.changed(at)
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/holdfast-io/holdfast/proto/resultflow"
 )
 
+// RevisionSuffix ends the printed line of a result that replaces an earlier one.
+const RevisionSuffix = " (revision)"
+
 // PrintTo adds a sink that writes each value as a line. w receives whole lines, with at most one Write for each batch of records.
 func (s *Stream[T]) PrintTo(w io.Writer) {
 	if IsNilValue(w) {
@@ -20,6 +23,9 @@ func (s *Stream[T]) PrintTo(w io.Writer) {
 	lines := s.Graph.writer(w)
 	AddInput(s, n, func(b *Builder, direct bool) (func(T) error, error) {
 		p := &printer[T]{out: &slot.Output{W: lines}, tap: b.Task.Tap(n.UID)}
+		if n.Flow.HasProvisionalInput() {
+			p.task = b.Task
+		}
 		b.Task.Sinks = append(b.Task.Sinks, p.out)
 		return UnkeyedInput(b, direct, p.print), nil
 	})
@@ -47,6 +53,8 @@ func (g *Graph) writer(w io.Writer) io.Writer {
 type printer[T any] struct {
 	out *slot.Output
 	tap *probe.Tap
+	// task is nil if no value can be a revision.
+	task *Task
 }
 
 func (p *printer[T]) print(v T) error {
@@ -57,6 +65,9 @@ func (p *printer[T]) print(v T) error {
 		p.out.Buf = append(p.out.Buf, s...)
 	} else {
 		p.out.Buf = fmt.Append(p.out.Buf, v)
+	}
+	if p.task != nil && p.task.Label().IsRevision() {
+		p.out.Buf = append(p.out.Buf, RevisionSuffix...)
 	}
 	p.out.Buf = append(p.out.Buf, '\n')
 	return nil

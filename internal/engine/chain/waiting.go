@@ -19,8 +19,6 @@ type Waiting interface {
 	Blocks(time int64) (bool, error)
 	// BlocksAgain reports whether a record that Take has returned must wait again, because the key's timers have changed since.
 	BlocksAgain(r *WaitingRecord) (bool, error)
-	// Fits reports whether a value of the given size can be stored.
-	Fits(valueBytes int) bool
 	// Hold stores a record.
 	Hold(r WaitingRecord) error
 	// Take removes and returns the first waiting record, if that record belongs to the given input and is not blocked by a timer.
@@ -30,8 +28,6 @@ type Waiting interface {
 	Wake() error
 	// Earliest returns the time of the first record.
 	Earliest() (time int64, found bool)
-	// Overtakes notifies the user that a record cannot wait for the timers that precede it. `why` gives the reason.
-	Overtakes(why string)
 }
 
 // WaitingRecord is a record that waits for a timer.
@@ -41,7 +37,7 @@ type WaitingRecord struct {
 	Number   uint64
 	Argument int
 	Revision bool
-	// Forced is set if the record is released before its turn, because the state has no room or the record's timestamp is wrong.
+	// Forced is set if the record is released before its turn, because its timestamp is wrong.
 	Forced bool
 	Value  []byte
 }
@@ -135,15 +131,10 @@ func letWait[IN any](op *Operator, argument int, call func(IN) error) func(IN) e
 		if err = noCodec; err == nil {
 			stored, err = statecodec.EncodeIntact(codec, v)
 		}
-		switch {
-		case err != nil:
-			op.Waiting.Overtakes(err.Error())
-		case !op.Waiting.Fits(len(stored)):
-			op.Waiting.Overtakes("a record is too large for the state")
-		default:
-			return op.Waiting.Hold(WaitingRecord{Time: at, Argument: argument, Revision: op.Task.Label().IsRevision(), Value: stored})
+		if err != nil {
+			return fmt.Errorf("the record must wait for an earlier timer of its key, but cannot be stored: %w", err)
 		}
-		return call(v)
+		return op.Waiting.Hold(WaitingRecord{Time: at, Argument: argument, Revision: op.Task.Label().IsRevision(), Value: stored})
 	}
 }
 

@@ -153,30 +153,16 @@ func (h *Hold[T]) takeProvisional(v T) error {
 // wasEmitted reports whether the consumer has got some version of a held value.
 func wasEmitted(in Input) bool { return in.Data[0] != 0 }
 
-// store holds a value, or passes it on if it cannot be stored.
+// store holds a value.
 func (h *Hold[T]) store(a *Admission, flags byte, v T) error {
-	at, kept := a.input.Time, false
 	data, err := h.codec.Encode([]byte{flags}, v)
-	switch {
-	case err == nil:
-		if kept, err = h.inputs.Keep(a, data); err != nil {
-			return err
-		}
-	case h.consumer.isOperator(): // the program has not asked for its values to be stored
-		h.op.Runtime.Notice(h.op.UID, "cannot-hold", fmt.Sprintf("a result cannot wait until it is final, so the next operator gets each of its versions: %v", err))
-		flags = h.flagsOfLabel()
-	default:
-		return fmt.Errorf("store a provisional value: %w", err)
+	if err != nil {
+		return fmt.Errorf("store a result until it is final: %w", err)
 	}
-	if kept {
-		return h.beginWait(at)
+	if err := h.inputs.Keep(a, data); err != nil {
+		return err
 	}
-	if h.inOrder || h.ordersLanes {
-		if err := h.endWaitsBefore(at); err != nil {
-			return err
-		}
-	}
-	return h.passOn(v, at, flags)
+	return h.beginWait(a.input.Time)
 }
 
 func (h *Hold[T]) flagsOfLabel() byte {

@@ -45,7 +45,13 @@ func seenByKeyed[T any](test *holdfasttest.Test, s *holdfast.DataStream[T]) *hol
 	return holdfasttest.NewOutput(test, mapped(keyed, "function", func(v T) T { return v }))
 }
 
-// reviseInPause lets the clock close two windows, and then adds a record to the first.
+// byClock adds a consumer that asks for revisions, so that the holds of the others have something to hold.
+func byClock(test *holdfasttest.Test, s *holdfast.DataStream[count]) *holdfast.DataStream[count] {
+	holdfasttest.NewOutput(test, s)
+	return s
+}
+
+// reviseInPause lets the clock pass two windows, and then adds a record to the first.
 func reviseInPause(test *holdfasttest.Test, in *holdfasttest.Input[string]) {
 	in.SendAt(100, "a")
 	in.SendAt(1100, "a")
@@ -68,35 +74,28 @@ func TestHold_ConsumersGetEachResultOnce(t *testing.T) {
 			return holdfast.ProcessWindow(holdfast.Window(byLetter(s), holdfast.CountWindows(1)), "each", holdfast.ProcessWindowOf(first))
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			test, in := start(t)
-			out := holdfasttest.NewOutput(test, consume(mapped(counts(seconds(in)), "text", text)))
-			reviseInPause(test, in)
-			test.Restart()
-			out.Expect()
-			test.Watermark(5000)
-			out.Expect("a 0-1000 2", "a 1000-2000 1")
-		})
+		for _, held := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", held: ", held), func(t *testing.T) {
+				test, in := start(t)
+				results := counts(seconds(in))
+				if held {
+					byClock(test, results)
+				}
+				out := holdfasttest.NewOutput(test, consume(mapped(results, "text", text)))
+				reviseInPause(test, in)
+				test.Restart()
+				test.Advance(time.Hour)
+				out.Expect()
+				test.Watermark(5000)
+				out.Expect("a 0-1000 2", "a 1000-2000 1")
+			})
+		}
 	}
-}
-
-func TestHold_AQuietInputEndsTheWaitInOrder(t *testing.T) {
-	test, in := start(t)
-	out := seenByKeyed(test, mapped(counts(seconds(in)), "text", text))
-	in.SendAt(1100, "a")
-	test.Quiet(5000)
-	test.Advance(3 * time.Minute)
-	in.SendAt(100, "a")
-	out.Expect()
-	test.Advance(2 * time.Minute)
-	out.Expect("a 0-1000 1", "a 1000-2000 1")
-	test.End()
-	out.Expect()
 }
 
 func TestHold_RequestedResultsPassAfterEarlierOnes(t *testing.T) {
 	test, in := start(t)
-	out := seenByKeyed(test, mapped(counts(seconds(in).AllowedLateness(time.Minute)), "text", text))
+	out := seenByKeyed(test, mapped(byClock(test, counts(seconds(in).AllowedLateness(time.Minute))), "text", text))
 	in.SendAt(100, "a")
 	test.Quiet(1500)
 	out.Expect()
@@ -127,7 +126,7 @@ func TestHold_ATypeWithTheMarkGetsRevisions(t *testing.T) {
 
 func TestHold_TheOnlyVersionIsNoRevision(t *testing.T) {
 	test, in := start(t)
-	out := seenByKeyed(test, counts(seconds(in)))
+	out := seenByKeyed(test, byClock(test, counts(seconds(in))))
 	reviseInPause(test, in)
 	test.End()
 	if got := out.Take(); len(got) != 2 || got[0].Value != 2 || got[0].Revision != nil {
@@ -138,19 +137,20 @@ func TestHold_TheOnlyVersionIsNoRevision(t *testing.T) {
 func TestHold_KeepsWhatJSONWouldChange(t *testing.T) {
 	type ratio struct{ Value float64 }
 	test, in := start(t)
-	out := seenByKeyed(test, mapped(counts(seconds(in)), "ratio", func(c count) ratio { return ratio{1 / float64(c.Value-1)} }))
+	out := seenByKeyed(test, mapped(byClock(test, counts(seconds(in))), "ratio", func(c count) ratio { return ratio{1 / float64(c.Value-1)} }))
 	reviseInPause(test, in)
 	test.End()
 	out.Expect(ratio{1}, ratio{math.Inf(1)})
 }
 
-func TestHold_PassesWhatCannotBeStored(t *testing.T) {
+func TestHold_StoresNothingWhileTheWindowWaits(t *testing.T) {
 	type lazy struct{ Get func() int64 }
 	test, in := start(t)
 	out := seenByKeyed(test, mapped(counts(seconds(in)), "lazy", func(c count) lazy { return lazy{func() int64 { return c.Value }} }))
 	reviseInPause(test, in)
-	if got := out.Take(); len(got) != 3 || got[2].Get() != 2 {
-		t.Errorf("got %d values, want all three versions", len(got))
+	test.Watermark(5000)
+	if got := out.Take(); len(got) != 2 || got[0].Get() != 2 {
+		t.Errorf("got %d values, want one for each window", len(got))
 	}
 }
 
@@ -177,13 +177,11 @@ func alarms(test *holdfasttest.Test, s *holdfast.DataStream[string], uid string)
 
 func TestFinal_TimeWaitsForTheData(t *testing.T) {
 	test, in := start(t)
-	prompt := alarms(test, in.Stream, "prompt")
 	limited := alarms(test, holdfast.FinalWithin(in.Stream, "within", time.Minute), "limited")
-	patient := alarms(test, holdfast.Final(in.Stream, "final"), "patient")
+	patient := alarms(test, in.Stream, "patient")
 	in.SendAt(100, "a")
 	in.SendAt(3000, "b")
 	test.Quiet(2000)
-	prompt.Expect("a")
 	limited.Expect()
 	test.Advance(62 * time.Second)
 	test.Quiet(64_000)

@@ -22,12 +22,6 @@ type index struct {
 	latest int64
 	// purgeAt is the size, in origins, at which the index next removes the origins that are final.
 	purgeAt int
-	// `bytes` maps each timestamp to the approximate state size of the inputs with that timestamp. `used` is the sum of those
-	// sizes.
-	bytes map[int64]int
-	used  int
-	// freedThrough is the time up to which the sizes of final inputs have been removed from the field `bytes`.
-	freedThrough int64
 }
 
 // A `holder` identifies a key that holds inputs with a particular timestamp.
@@ -39,11 +33,8 @@ type holder struct {
 
 const firstPurge = 1024
 
-// inputBytes is the number of bytes that an input or its timer occupies in state, not counting the key and the data.
-const inputBytes = 96
-
 func newIndex(op *chain.Operator) *index {
-	return &index{op: op, holders: map[stamp.Origin][]holder{}, latest: math.MinInt64, purgeAt: firstPurge, bytes: map[int64]int{}, freedThrough: math.MinInt64}
+	return &index{op: op, holders: map[stamp.Origin][]holder{}, latest: math.MinInt64, purgeAt: firstPurge}
 }
 
 func (x *index) load() error {
@@ -53,7 +44,6 @@ func (x *index) load() error {
 	err := x.op.Time.EachDataTimer(chain.BeginOfTime, func(t workingcopy.Timer) {
 		if timer, err := ParseTimer(chain.FiringOf(t, slot.DataTime).Timer); err == nil && timer.Kind == inputTimer {
 			x.addHolder(timer.origin, holder{t.Group, strings.Clone(t.Key()), t.Time()})
-			x.count(t.Time(), inputBytes+len(t.Key()))
 		}
 	})
 	x.loaded = err == nil
@@ -86,27 +76,6 @@ func (x *index) remove(origin stamp.Origin, at int64) error {
 func (x *index) setTimer(origin stamp.Origin, at int64, set bool) error {
 	timer := Timer{Kind: inputTimer, origin: origin}
 	return x.op.Time.Set(slot.DataTime, at, timer.Name(), set)
-}
-
-// `count` adds `bytes`, which may be negative, to the size of the inputs with timestamp `at`.
-func (x *index) count(at int64, bytes int) {
-	bytes = max(bytes, -x.bytes[at]) // restored inputs are counted only by their timers
-	x.bytes[at] += bytes
-	x.used += bytes
-}
-
-// hasRoom reports whether the state has room for further inputs.
-func (x *index) hasRoom() bool {
-	if passed := x.op.Time.Passed; passed > x.freedThrough {
-		x.freedThrough = passed
-		for at, bytes := range x.bytes {
-			if at <= passed {
-				x.used -= bytes
-				delete(x.bytes, at)
-			}
-		}
-	}
-	return x.op.Runtime.HasRoom(x.used)
 }
 
 func (x *index) current(at int64) holder { return holder{x.op.Group(), string(x.op.Key), at} }

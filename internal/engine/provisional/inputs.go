@@ -19,8 +19,8 @@ import (
 //	key:   time with its sign bit flipped, 8 bytes | origin, 16 bytes | number among the inputs of the origin, 4 bytes
 //	value: version, 8 bytes | with number 0, how many inputs the origin has, 4 bytes | data
 //
-// All inputs of an origin have the same version. The entry overflowKey holds the latest timestamp of an input for which there was
-// no room.
+// All inputs of an origin have the same version. Releases up to 0.6.0 took inputs as final if there was no room, and stored the
+// latest timestamp of those in the entry overflowKey.
 const InputsState = resultflow.InputsState
 
 const keyBytes, headBytes = 8 + len(stamp.Origin{}) + 4, 8 + 4
@@ -144,43 +144,17 @@ func (p *Inputs) admitFinal(at int64) *Admission {
 	return &Admission{input: Input{Time: at, Origin: origin, count: 1}}
 }
 
-// Keep stores a provisional value that has been admitted. If the state has no room, Keep returns false, and the value counts as
-// final.
-func (p *Inputs) Keep(a *Admission, data []byte) (kept bool, err error) {
+// Keep stores a provisional value that has been admitted.
+func (p *Inputs) Keep(a *Admission, data []byte) error {
 	a.input.Data = data
-	key, value := a.input.key(), a.input.value()
-	e, err := p.values.Whole()
-	if err != nil {
-		return false, err
-	}
-	rt := p.op.Runtime
-	size := e.CellBytes(string(key), value)
-	if rt.CheckValueBytes(size) != nil || len(a.Replaced) == 0 && !p.index.hasRoom() {
-		return false, p.overflow(a.input.Time)
-	}
-	p.index.count(a.input.Time, p.sizeOf(&a.input))
-	switch err := p.values.Put(key, value); {
+	switch err := p.values.Put(a.input.key(), a.input.value()); {
 	case err != nil, len(a.Replaced) > 0: // the index already lists the key
-		return true, err
+		return err
 	case a.first != nil:
 		a.first.count++
-		return true, p.values.Put(a.first.key(), a.first.value())
+		return p.values.Put(a.first.key(), a.first.value())
 	}
-	return true, p.index.add(a.input.Origin, a.input.Time)
-}
-
-// `overflow` records that an input was treated as final, so that later versions of the input are not counted again.
-func (p *Inputs) overflow(at int64) error {
-	p.op.Runtime.Notice(p.op.UID, "no-room-for-provisional", "the state is near a limit, so provisional results from upstream are taken as final, and their later "+
-		"changes count as late. Use a state backend with more room (state.backend.type: rocksdb), or less lateness and fewer early results")
-	before, err := p.overflowTime()
-	if err != nil || at <= before {
-		return err
-	}
-	if err := p.values.Put(overflowKey, binary.BigEndian.AppendUint64(nil, uint64(at))); err != nil {
-		return err
-	}
-	return p.index.add(stamp.Origin{}, at)
+	return p.index.add(a.input.Origin, a.input.Time)
 }
 
 func (p *Inputs) overflowTime() (int64, error) {
@@ -256,14 +230,8 @@ func (p *Inputs) takeOrigin(first *Input) ([]Input, error) {
 		}
 		inputs = append(inputs, *in)
 	}
-	for i := range inputs {
-		p.index.count(first.Time, -p.sizeOf(&inputs[i]))
-	}
 	return inputs, p.remove(inputs)
 }
-
-// sizeOf returns the approximate size of an input in state.
-func (p *Inputs) sizeOf(in *Input) int { return inputBytes + len(p.op.Key) + len(in.Data) }
 
 func (p *Inputs) remove(inputs []Input) error {
 	for i := range inputs {
@@ -365,7 +333,6 @@ func (p *Inputs) Replace(in Input, data []byte) error {
 // Forget removes inputs before they are final. Later withdrawals do not find those inputs.
 func (p *Inputs) Forget(inputs []Input) error {
 	for _, in := range inputs {
-		p.index.count(in.Time, -p.sizeOf(&in))
 		if err := errors.Join(p.values.Remove(in.key()), p.index.remove(in.Origin, in.Time)); err != nil {
 			return err
 		}
@@ -392,7 +359,6 @@ func (p *Inputs) drop(t *Timer) ([]Input, error) {
 	if err != nil || first == nil || first.Version > t.version {
 		return nil, err
 	}
-	p.index.count(first.Time, inputBytes+len(p.op.Key)) // the origin's timer stays
 	return p.takeOrigin(first)
 }
 

@@ -113,6 +113,7 @@ func (l *Lifetime) MomentOf(t *Timer) Moment {
 	m, at := l.Now(), t.Time
 	if t.Domain == slot.ProcessingTime {
 		at--
+		m.horizon = at // the end of the input fires timers ahead of the clock
 	}
 	m.horizon = min(m.horizon, at)
 	if t.Domain != slot.DataTime {

@@ -455,8 +455,12 @@ func (c *remoteFunction) sink(b *chain.Builder) func(Row) error {
 		c.task.sinks = append(c.task.sinks, out)
 	}
 	var row []byte
+	marks := c.op.Node.Prints() && c.op.Node.Flow.HasProvisionalInput()
 	return c.task.bounded(func(r Row) (err error) {
 		c.here.Enter()
+		if marks && b.Task.Label().IsRevision() {
+			r.Value = append(slices.Clip(r.Value), chain.RevisionSuffix...)
+		}
 		if rowBytes(&r) > MaxCallBytes {
 			return errCallTooLarge
 		}

@@ -168,10 +168,6 @@ func (c *remoteFunction) holdBlocked(in input) (others input, held bool, err err
 		} else {
 			blocked, err = c.op.Waiting.Blocks(b.Times[i])
 		}
-		if blocked && !c.op.Waiting.Fits(rowBytes(&b.Rows[i])) {
-			c.op.Waiting.Overtakes("a record is too large for the state")
-			blocked = false
-		}
 		if blocked {
 			err = c.hold(i)
 		}

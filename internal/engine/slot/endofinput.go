@@ -13,6 +13,9 @@ func (a *attempt) finishUp(ctx context.Context) error {
 	if err := a.time.end(ctx); err != nil {
 		return err
 	}
+	if err := a.time.closeProcessingWindows(ctx); err != nil {
+		return err
+	}
 	if err := a.callStepper(Stepper.End); err != nil {
 		return err
 	}

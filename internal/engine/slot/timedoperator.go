@@ -243,14 +243,6 @@ func (rt *Runtime) UnstampedThrough(operatorUID string) int64 {
 	return math.MinInt64
 }
 
-// HasRoom reports whether an operator may store more provisional values, given the number of bytes that such values already occupy.
-// HasRoom returns false once half of the state's size limit is used, because in a burst of results the host's own warning may come
-// too late.
-func (rt *Runtime) HasRoom(used int) bool {
-	most := rt.a.assign.GetMaxStateBytes()
-	return !rt.a.time.passed.GetStateNearLimit() && (most == 0 || uint64(used) < most/2)
-}
-
 // NextNumber returns a number that is higher than all earlier results. The sequence is seeded from the clock and the attempt
 // number, so that it also increases across restarts.
 func (rt *Runtime) NextNumber() uint64 {

@@ -64,6 +64,21 @@ func (t *timing) passProcessingTime(ctx context.Context, inRun bool) error {
 	return nil
 }
 
+// closeProcessingWindows emits the windows in processing time that are open at the end of the input (rule 15.4).
+func (t *timing) closeProcessingWindows(ctx context.Context) error {
+	for _, o := range t.operators {
+		if !o.Definition.GetWindows().GetProcessingTime() || o.timers[ProcessingTime] == nil {
+			continue
+		}
+		o.timers[ProcessingTime].Reach(math.MaxInt64 - 1)
+		t.rang.Store(true)
+		if err := t.pass(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // `fire` runs the timers and releases the held values that are due. It is called between two records. A cut may fall between two timers.
 func (t *timing) fire(ctx context.Context, o *Timed, domain Domain, inRun bool) error {
 	timers := o.timers[domain]

@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
 	"time"
 
@@ -39,16 +38,9 @@ const (
 	revision       = 2
 )
 
-const (
-	// mostKeyBytes is the size at which one key's map counts as full. The limit exists because the map has to fit into the working
-	// copy.
-	mostKeyBytes = 32 << 20
-	// entryBytes is the approximate overhead of an entry in state, in addition to its value.
-	entryBytes = 64
-	// farAhead is how far a timestamp must be ahead of the clock to count as wrong. A record with such a timestamp is not made to
-	// wait, because it could wait for ever.
-	farAhead = 24 * time.Hour
-)
+// farAhead is how far a timestamp must be ahead of the clock to count as wrong. A record with such a timestamp is not made to wait,
+// because it could wait for ever.
+const farAhead = 24 * time.Hour
 
 var errDamaged = errors.New("the records that wait for timers are damaged")
 
@@ -56,10 +48,8 @@ var errDamaged = errors.New("the records that wait for timers are damaged")
 type queue struct {
 	op      *chain.Operator
 	entries *state.Map[[]byte, []byte]
-	// `used` is the approximate number of bytes that this attempt has added to the state.
-	used int
-	key  []byte
-	held heldTimers
+	key     []byte
+	held    heldTimers
 }
 
 // Open declares the state for waiting records, and returns nil if the job does not have that state. A job in strict time has the
@@ -120,21 +110,6 @@ func keyAt(c workingcopy.Cursor, kind byte) []byte {
 	return c.Key()
 }
 
-// hasRoom reports whether the map of the current key may grow.
-func (q *queue) hasRoom(e workingcopy.Entry) bool {
-	return e.StoredBytes() <= mostKeyBytes && q.op.Runtime.HasRoom(q.used)
-}
-
-func (q *queue) put(key, value []byte) error {
-	q.used += entryBytes + len(value)
-	return q.entries.Put(key, value)
-}
-
-func (q *queue) remove(key []byte, valueBytes int) error {
-	q.used = max(q.used-entryBytes-valueBytes, 0)
-	return q.entries.Remove(key)
-}
-
 // AddTimer implements chain.Waiting.
 func (q *queue) AddTimer(at int64, name string) error {
 	if q.op.Runtime.StrictTime() {
@@ -148,8 +123,7 @@ func (q *queue) AddTimer(at int64, name string) error {
 		return nil
 	}
 	q.held.spill(e)
-	if name == "" && e.MapLen() == 0 && q.mayHold(e) {
-		q.used += entryBytes
+	if name == "" && e.MapLen() == 0 && q.mayHold() {
 		q.held.add(e, at)
 		return nil
 	}
@@ -157,16 +131,12 @@ func (q *queue) AddTimer(at int64, name string) error {
 	if _, known := e.MapGet(string(key)); known {
 		return nil
 	}
-	if !q.hasRoom(e) {
-		q.noticeNoRoom()
-		return nil
-	}
-	return q.put(key, nil)
+	return q.entries.Put(key, nil)
 }
 
 // mayHold reports whether one more timer may be held. A failed record could not be undone in held timers.
-func (q *queue) mayHold(e workingcopy.Entry) bool {
-	return q.op.Task.Guard == nil && q.op.Runtime.MayHold(q.held.Bytes()+heldTimerBytes) && q.hasRoom(e)
+func (q *queue) mayHold() bool {
+	return q.op.Task.Guard == nil && q.op.Runtime.MayHold(q.held.Bytes()+heldTimerBytes)
 }
 
 // RemoveTimer implements chain.Waiting.
@@ -176,7 +146,6 @@ func (q *queue) RemoveTimer(at int64, name string) error {
 		return err
 	}
 	if held, ok := q.held.of(e); ok && held == at && name == "" {
-		q.used = max(q.used-entryBytes, 0)
 		q.held.drop(e)
 		return nil
 	}
@@ -184,7 +153,7 @@ func (q *queue) RemoveTimer(at int64, name string) error {
 	if _, known := e.MapGet(string(key)); !known {
 		return nil
 	}
-	if err := q.remove(key, 0); err != nil {
+	if err := q.entries.Remove(key); err != nil {
 		return err
 	}
 	return q.Wake()
@@ -253,15 +222,10 @@ func (q *queue) Hold(r chain.WaitingRecord) error {
 	if r.Revision {
 		flags |= revision
 	}
-	if err := q.put(q.recordKey(&r), append([]byte{flags}, r.Value...)); err != nil {
+	if err := q.entries.Put(q.recordKey(&r), append([]byte{flags}, r.Value...)); err != nil {
 		return err
 	}
 	return q.Wake()
-}
-
-// Fits implements chain.Waiting.
-func (q *queue) Fits(valueBytes int) bool {
-	return valueBytes < mostKeyBytes && q.op.Runtime.CheckValueBytes(valueBytes+entryBytes) == nil
 }
 
 // forgetPastTimers removes the timers that the watermark has passed. Those timers are about to fire, or were deleted from a
@@ -272,7 +236,7 @@ func (q *queue) forgetPastTimers() error {
 		if err != nil || timer == nil || timeOf(timer) > q.op.Time.Watermark {
 			return err
 		}
-		if err := q.remove(timer, 0); err != nil {
+		if err := q.entries.Remove(timer); err != nil {
 			return err
 		}
 	}
@@ -287,7 +251,7 @@ func (q *queue) next() (e workingcopy.Entry, key []byte, forced bool, err error)
 		return e, nil, false, err
 	case timer == nil || timeOf(record) <= timeOf(timer):
 		return e, record, false, nil
-	case !q.hasRoom(e) || isFarAhead(timeOf(record)):
+	case isFarAhead(timeOf(record)):
 		return e, record, true, nil
 	}
 	return e, nil, false, nil
@@ -325,10 +289,7 @@ func (q *queue) Take(argument int) (*chain.WaitingRecord, error) {
 	if argument != chain.AnyArgument && r.Argument != argument {
 		return nil, nil
 	}
-	if forced && !isFarAhead(r.Time) {
-		q.noticeNoRoom()
-	}
-	return r, q.remove(key, len(value))
+	return r, q.entries.Remove(key)
 }
 
 // Earliest implements chain.Waiting.
@@ -341,14 +302,4 @@ func (q *queue) Earliest() (at int64, found bool) {
 		return math.MaxInt64, false
 	}
 	return timeOf(record), true
-}
-
-func (q *queue) noticeNoRoom() {
-	q.Overtakes("the state is near a limit. Use a state backend with more room (state.backend.type: rocksdb), or align the sources, so that fewer records wait")
-}
-
-// Overtakes implements chain.Waiting.
-func (q *queue) Overtakes(why string) {
-	q.op.Runtime.Notice(q.op.UID, "timer-overtaken", fmt.Sprintf("records of the key %s can reach the function before timers that are due earlier, because they cannot wait: %s",
-		slot.ShownValue(q.op.ShownKey(q.op.Key)), why))
 }

@@ -94,7 +94,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OU
 	}
 	n, before, err := j.waiting.appendAfter(at, 0, v)
 	if err == nil && a.Provisional {
-		_, err = j.inputs.Keep(&a, storedAt(leftSide, n))
+		err = j.inputs.Keep(&a, storedAt(leftSide, n))
 	}
 	switch {
 	case err != nil:
@@ -148,7 +148,7 @@ func (j *tableJoinAsOf[K, L, ROW, R, OUT]) TakeRight(r ROW, _ *chain.Collector[O
 	var n uint64
 	if a.Provisional {
 		n = j.op.Runtime.NextNumber()
-		_, err = j.inputs.Keep(&a, storedAt(rightSide, n))
+		err = j.inputs.Keep(&a, storedAt(rightSide, n))
 	}
 	if err = errors.Join(err, j.rows.put(at, n, version), j.rowChanged(at)); err != nil {
 		return err

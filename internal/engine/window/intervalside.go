@@ -131,7 +131,7 @@ func (s *intervalSide[V, P]) storeCurrent(a *provisional.Admission, unmatched bo
 		v.n, err = s.store(v.at, v.v)
 	}
 	if err == nil && a.Provisional {
-		_, err = s.inputs.Keep(a, storedAt(s.index, v.n))
+		err = s.inputs.Keep(a, storedAt(s.index, v.n))
 	}
 	if err == nil && unmatched {
 		err = s.markUnmatched(v.at, v.n, a.Provisional)

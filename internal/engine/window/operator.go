@@ -101,8 +101,7 @@ func (w *operator[K, T, V, OUT]) takeLabeled(v T, label *slot.Label) (inTime boo
 	return w.kind.add(v)
 }
 
-// takeProvisional stores a provisional value separately, replacing its earlier versions. A value that cannot be stored is treated
-// as final.
+// takeProvisional stores a provisional value separately, replacing its earlier versions.
 func (w *operator[K, T, V, OUT]) takeProvisional(v T, at int64) (inTime bool, err error) {
 	_, existed, err := w.windows.inputs.FirstTime(at, at)
 	if err != nil {
@@ -119,14 +118,10 @@ func (w *operator[K, T, V, OUT]) takeProvisional(v T, at int64) (inTime bool, er
 	if err != nil {
 		return true, err
 	}
-	kept, err := w.windows.inputs.Keep(&a, data)
-	if err == nil && (kept || len(a.Replaced) > 0) {
-		err = w.timeKind.inputsChanged(at, existed)
-	}
-	if err != nil || kept {
+	if err := w.windows.inputs.Keep(&a, data); err != nil {
 		return true, err
 	}
-	return w.kind.add(v)
+	return true, w.timeKind.inputsChanged(at, existed)
 }
 
 func (w *operator[K, T, V, OUT]) takeLate(v T) error {

@@ -103,9 +103,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) wait(v L, checkpoint uint64) error {
 		if err != nil {
 			return err
 		}
-		if kept, err := j.inputs.Keep(&a, data); kept || err != nil {
-			return err
-		}
+		return j.inputs.Keep(&a, data)
 	}
 	var flag uint64
 	if mark.IsRevision() {

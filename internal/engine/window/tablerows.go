@@ -88,10 +88,9 @@ func (t *tableRows[R]) putProvisional(row *R, flags byte) error {
 	if err != nil {
 		return err
 	}
-	kept := false
 	a, err := t.inputs.Admit(chain.EndOfTime)
 	if err == nil && a.Provisional {
-		kept, err = t.inputs.Keep(&a, data)
+		err = t.inputs.Keep(&a, data)
 	}
 	if err != nil {
 		return err
@@ -100,7 +99,7 @@ func (t *tableRows[R]) putProvisional(row *R, flags byte) error {
 	switch {
 	case err != nil:
 		return err
-	case kept && len(rows) > 0:
+	case a.Provisional && len(rows) > 0:
 		return t.setFrom(newestRow, rows[len(rows)-1])
 	}
 	return t.putFinal(rows, row)

@@ -88,11 +88,11 @@ func eventTime(g jobview.Graph, now time.Time) string {
 	if t.HeldBackBy != "" {
 		text += ", held back by " + g.Cause(t.HeldBackBy)
 	}
-	return text + revisable(g, t)
+	return text + incomplete(g, t)
 }
 
-// `revisable` says which windows can still change, and the input for which they wait. It returns "" unless data time lags.
-func revisable(g jobview.Graph, t jobview.Time) string {
+// `incomplete` says which results wait or can still change, and the input for which they wait. It returns "" unless data time lags.
+func incomplete(g jobview.Graph, t jobview.Time) string {
 	if t.DataTime == nil || *t.DataTime >= *t.Watermark {
 		return ""
 	}
@@ -102,9 +102,9 @@ func revisable(g jobview.Graph, t jobview.Time) string {
 	}
 	switch {
 	case *t.DataTime > math.MinInt64/2:
-		return "; windows that end after " + render.Time(*t.DataTime) + " can still be revised" + until
+		return "; results and timers after " + render.Time(*t.DataTime) + " are not final" + until
 	case until != "":
-		return "; all windows can still be revised" + until
+		return "; no result or timer is final" + until
 	}
 	return ""
 }

@@ -103,7 +103,7 @@ func TestEventTime_NamesTheSplitThatHoldsItBack(t *testing.T) {
 	for i, by := range map[int]string{0: "orders-1", 2: "orders (0)"} {
 		subtasks[i].Flow.DataTimeMs, subtasks[i].Flow.DataTimeHeldBackBy = new(now.Add(-time.Hour).UnixMilli()), by
 	}
-	want += "; windows that end after " + now.Add(-time.Hour).Format("2006-01-02 15:04:05.000") + " can still be revised, until orders-1 has newer records"
+	want += "; results and timers after " + now.Add(-time.Hour).Format("2006-01-02 15:04:05.000") + " are not final, until orders-1 has newer records"
 	if got := eventTime(jobview.Of(d), now); got != want {
 		t.Errorf("with a silent partition: %q, want %q", got, want)
 	}

@@ -107,7 +107,7 @@ func (b *builder) window(n job.Node, in *stream, check checker) *stream {
 					result += it.N
 				}
 			}
-			out.Collect(item{key, w.tag(window, holdfast.RevisionOf(out)), result})
+			out.Collect(item{key, w.tag(window), result})
 			return check(result)
 		}))
 	observeLate(w, made)
@@ -117,7 +117,7 @@ func (b *builder) window(n job.Node, in *stream, check checker) *stream {
 func results[V any](w windowNode, made *holdfast.DataStream[holdfast.WindowResult[string, V]], number func(V) int64) *stream {
 	observeLate(w, made)
 	return w.guarded(w.Node, apply(made, w.ID+"-result", func(r holdfast.WindowResult[string, V]) (item, error) {
-		return item{r.Key, w.tag(r.Window, r.Revision), number(r.Value)}, w.check(number(r.Value))
+		return item{r.Key, w.tag(r.Window), number(r.Value)}, w.check(number(r.Value))
 	}))
 }
 
@@ -127,16 +127,10 @@ func observeLate[T any](w windowNode, made *holdfast.DataStream[T]) {
 	}
 }
 
-// tag names a window, and after it the sessions that it replaces.
-func (w windowNode) tag(window holdfast.TimeWindow, revision *holdfast.Revision) string {
+// tag names a window.
+func (w windowNode) tag(window holdfast.TimeWindow) string {
 	if w.Count > 0 {
 		return "#"
 	}
-	tag := fmt.Sprint(window.Start-job.Origin, "..", window.End-job.Origin)
-	if revision != nil && w.Replaces {
-		for _, other := range revision.Replaces {
-			tag += "~" + w.tag(other, nil)
-		}
-	}
-	return tag
+	return fmt.Sprint(window.Start-job.Origin, "..", window.End-job.Origin)
 }

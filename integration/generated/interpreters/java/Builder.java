@@ -197,14 +197,7 @@ final class Builder {
                 long next = value instanceof Item item ? item.n : value == null ? 998 : (Long) value;
                 n = node.aggregate.equals("ordered") ? (n * 31 + next) % 1000003 : n + next;
             }
-            StringJoiner tag = new StringJoiner("~").setEmptyValue("#");
-            if (window instanceof TimeWindow own) {
-                tag.add(name(own));
-                if (node.replaces && Revision.of(out) != null) {
-                    Revision.of(out).replaces().forEach(other -> tag.add(name(other)));
-                }
-            }
-            out.collect(new Item(key, tag.toString(), n));
+            out.collect(new Item(key, window instanceof TimeWindow own ? name(own) : "#", n));
             node.check(n);
         }
 

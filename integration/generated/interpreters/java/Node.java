@@ -15,7 +15,7 @@ public final class Node implements Serializable {
 
     public String job, id, kind, aggregate, policy, calendar, zone;
     public List<String> in = List.of();
-    public boolean observed, lateOutput, replaces, left, full, once;
+    public boolean observed, lateOutput, left, full, once;
     public long disorder, by, delay, size, slide, offset, gap, count, lateness, early, lower, upper, fails;
     int padding;
 

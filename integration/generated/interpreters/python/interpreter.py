@@ -55,7 +55,6 @@ class Node:
     calendar: Any = ""
     zone: str = ""
     early: int = 0
-    replaces: bool = False
     reversed: bool = False
     lower: int = 0
     upper: int = 0
@@ -103,8 +102,7 @@ class Node:
         self.check(n)
         if self.count:
             return Item(key, "#", n)
-        windows = (window, *window.replaces) if self.replaces else (window,)
-        return Item(key, "~".join(f"{w.start - ORIGIN}..{w.end - ORIGIN}" for w in windows), n)
+        return Item(key, f"{window.start - ORIGIN}..{window.end - ORIGIN}", n)
 
     def ranked(self, ranked: hf.Ranked[Item]) -> Item:
         item = self.result(ranked.value.key, ranked.window, ranked.value.n)

@@ -17,7 +17,7 @@ type Policy = "fail" | "retry" | "skip" | "dead-letter"
 
 const defaults = {
   ...{ id: "", kind: "", in: [] as string[], observed: false, disorder: 0, by: 0, delay: 0, padding: 0 },
-  ...{ size: 0, slide: 0, offset: 0, gap: 0, count: 0, aggregate: "", lateness: 0, lateOutput: false, early: 0, replaces: false },
+  ...{ size: 0, slide: 0, offset: 0, gap: 0, count: 0, aggregate: "", lateness: 0, lateOutput: false, early: 0 },
   ...{ calendar: undefined as "week" | "month" | "quarter" | "year" | undefined, zone: "" },
   ...{ lower: 0, upper: 0, left: false, full: false },
   ...{ fails: 0, once: false, policy: undefined as Policy | undefined, failed: false },
@@ -212,8 +212,7 @@ class Builder {
       if (late) this.#observe(`${node.id}.late`, stream.side(late))
       const result = (made: hf.WindowResult<string, V>): Item => {
         check(node, number(made.value))
-        const windows = [made, ...((node.replaces && made.replaces) || [])].map(({ start, end }) => `${start - ORIGIN}..${end - ORIGIN}`)
-        return { key: made.key, tag: node.count ? "#" : windows.join("~"), n: number(made.value) }
+        return { key: made.key, tag: node.count ? "#" : `${made.start - ORIGIN}..${made.end - ORIGIN}`, n: number(made.value) }
       }
       return stream.map(result, { onRecordError: this.#action(node.policy) })
     }

@@ -19,6 +19,8 @@ KINDS = {
     ToBothLists: "values",
 }
 FOLDS: dict[str, Callable[[list[Any]], Any]] = {"sum": partial(reduce, operator.add), "min": min, "max": max}
+PARTIAL = ...
+"""Stands for a named accumulator that has missed values, because a later version of the program added it. Its result is None."""
 
 
 class Accumulator:
@@ -66,15 +68,6 @@ class Accumulator:
         if before is not None:
             numbers.insert(0, before)
         return self.codec.hold(FOLDS[self.kind](numbers) if numbers else None)
-
-    def of_nothing(self) -> Any:
-        """Returns the result for a window that has no accumulator for this aggregate. That happens if a new program version added
-        the aggregate, and the window has received no value since.
-        """
-        try:
-            return self._aggregate.get_result(self._aggregate.create_accumulator())
-        except Exception:  # for example a custom average
-            return None
 
 
 def _codec(kind: str, aggregate: Any, type_: Any) -> Codec:
@@ -138,7 +131,7 @@ class Accumulators:
         adds = [partial(part.add_rows, part.column(values)) for part in self._parts]
         if not self._names:
             return adds[0]
-        return lambda rows, held: [add(rows, one) for add, one in zip(adds, held or [None] * len(adds))]
+        return lambda rows, held: [one if one is PARTIAL else add(rows, one) for add, one in zip(adds, held or [None] * len(adds))]
 
     def whole(self, parts: list[Any]) -> Any:
         """Returns the result of a window from the held accumulators of its parts."""
@@ -148,7 +141,8 @@ class Accumulators:
         """Returns an accumulator in the form that the program uses, for inclusion in a dead letter."""
         if not self._names:
             return self._parts[0].codec.give(held)
-        return {name: part.codec.give(one) for name, part, one in zip(self._names, self._parts, held) if one is not None}
+        found = zip(self._names, self._parts, held)
+        return {name: part.codec.give(one) for name, part, one in found if one is not PARTIAL}
 
     def of_former(self, held: Any) -> Any:
         """Converts accumulators that earlier releases stored. Those releases stored aggregates by position, so the accumulators
@@ -156,26 +150,28 @@ class Accumulators:
         """
         if not self._names:
             return held
-        return [held] if len(self._parts) == 1 else [*held, *[None] * len(self._parts)][: len(self._parts)]
+        return [held] if len(self._parts) == 1 else [*held, *[PARTIAL] * len(self._parts)][: len(self._parts)]
 
     def _add_each(self, value: Any, held: list[Any] | None) -> list[Any]:
-        return [part.add(value, one) for part, one in zip(self._parts, held or [None] * len(self._parts))]
+        found = zip(self._parts, held or [None] * len(self._parts))
+        return [one if one is PARTIAL else part.add(value, one) for part, one in found]
 
     def _merge_each(self, these: list[Any], those: list[Any]) -> list[Any]:
-        return [b if a is None else a if b is None else part.merge(a, b) for part, a, b in zip(self._parts, these, those)]
+        return [PARTIAL if a is PARTIAL or b is PARTIAL else part.merge(a, b) for part, a, b in zip(self._parts, these, those)]
 
     def _result_each(self, held: list[Any]) -> list[Any]:
-        return [part.of_nothing() if one is None else part.result(one) for part, one in zip(self._parts, held)]
+        return [None if one is PARTIAL else part.result(one) for part, one in zip(self._parts, held)]
 
     def _encode(self, held: list[Any]) -> bytes:
         found = zip(self._labels, self._parts, held)
         return self._json.hold({
-            label: _mean(one) if part.kind == "average" else part.codec.give(one) for label, part, one in found if one is not None
+            label: _mean(one) if part.kind == "average" else part.codec.give(one)
+            for label, part, one in found if one is not PARTIAL
         })
 
     def _decode(self, data: bytes) -> list[Any]:
         stored = self._json.give(data)
         return [
-            None if label not in stored else (_of_mean if part.kind == "average" else part.codec.hold)(stored[label])
+            PARTIAL if label not in stored else (_of_mean if part.kind == "average" else part.codec.hold)(stored[label])
             for label, part in zip(self._labels, self._parts)
         ]

@@ -22,8 +22,10 @@ class Verdict(enum.IntEnum):
 
     UNREAD = 0  # there is no consumer; the function that makes the results may have effects, so they count as refused
     TOLERATED = 1  # they wait until they are final
-    WANTED = 2  # they can be replaced, or the program has asked for them
-    REFUSED = 3  # they could not be taken back
+    REPLACED = 2  # they go to an upsert table or are printed
+    HELD = 3  # they would fill an implicit hold, which is worth it only if another consumer has asked for them
+    REQUESTED = 4  # the program has asked for them
+    REFUSED = 5  # they could not be taken back
 
 
 @dataclasses.dataclass
@@ -148,7 +150,8 @@ def route(nodes: Sequence[Node], strict: bool) -> None:
         flow.stamps = any(edge.stamped for _, edge in node.consumers)
         flow.any_order = bool(node.consumers) and all(_takes_any_order(*consumer) for consumer in node.consumers)
         flow.clock = max((_verdict_on(*consumer) for consumer in node.consumers if consumer[1].provisional), default=Verdict.UNREAD)
-        flow.waits_for_data = not strict and _uses_event_time(node) and _emits_provisional(node) and flow.clock != Verdict.WANTED
+        follows_clock = strict or flow.clock in (Verdict.REPLACED, Verdict.REQUESTED)
+        flow.waits_for_data = not follows_clock and _uses_event_time(node) and _emits_provisional(node)
         for edge in node.inputs:
             needed = flow.takes_withdrawals or flow.definition is not None or flow.stamps and passes_on(node, edge)
             edge.stamped = edge.provisional and needed
@@ -158,12 +161,12 @@ def route(nodes: Sequence[Node], strict: bool) -> None:
 def _verdict_on(node: Node, edge: Input) -> Verdict:
     """Returns what an operator makes of an input's results if the clock has made them due."""
     flow = node.flow
-    if edge.revisions or node.name == PRINT_NAME or flow.hold is not None and flow.hold.longest_wait_ms:
-        return Verdict.WANTED
+    if edge.revisions or flow.hold is not None and flow.hold.longest_wait_ms:
+        return Verdict.REQUESTED
     if flow.hold is not None:
-        return Verdict.REFUSED if flow.hold.implicit else Verdict.TOLERATED
-    if flow.definition is None and flow.takes_withdrawals:  # an upsert sink
-        return Verdict.WANTED
+        return Verdict.HELD if flow.hold.implicit else Verdict.TOLERATED
+    if node.name == PRINT_NAME or flow.definition is None and flow.takes_withdrawals:  # the latter is an upsert sink
+        return Verdict.REPLACED
     if has_event_windows(flow.definition) and flow.waits_for_data:
         return Verdict.TOLERATED
     if passes_on(node, edge) or _uses_event_time(node):

@@ -120,7 +120,7 @@ class Task:
             one.operator_uid: one.ended_through_ms for one in assign.closed_windows if one.HasField("ended_through_ms")
         }
         self.out_of_orderness = assign.max_out_of_orderness_ms if assign.HasField("max_out_of_orderness_ms") else None
-        self.withdrawals, self.max_state_bytes = Routes(), assign.max_state_bytes
+        self.withdrawals = Routes()
         self.unstamped_through = {  # by operator, the time up to which earlier versions emitted unstamped results
             of.operator_uid: of.unstamped_through_ms for of in assign.closed_windows if of.HasField("unstamped_through_ms")
         }

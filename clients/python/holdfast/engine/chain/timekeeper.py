@@ -34,7 +34,6 @@ class Timekeeper:
         self.events: Sized = ()  # of the attempt
         self.on_overdue: Callable[[], None] = lambda: None  # called when a timer is due before the next record
         self.near_limit = False  # a window holds too much state that only revisions need
-        self.has_room = True  # whether the node has room for more provisional values
         self.joins_ended_at: int | None = None  # the data time of joins, if the end of the input closes only windows
         self.tables_ended = False  # the as-of join at the head of the chain gets no more rows
         self.covered = ALL_COVERED
@@ -108,6 +107,13 @@ class Timekeeper:
         elif data_timers is not None:
             self._revise(operator, data_timers)
         time.passed = time.final_through = time.data_time
+
+    def close_processing_windows(self) -> None:
+        """Emits the windows in processing time that are open at the end of the input (15.4)."""
+        for operator, timers in self._timers_of(PROCESSING_TIME):
+            if operator.flow.definition is not None and operator.flow.definition.windows.processing_time:
+                self._fire(operator, timers, END_OF_TIME - 1)
+                self.tick()
 
     def ended_through(self) -> int | None:
         """Returns the time of the latest window or join timer that the final watermark has fired, or None if no such timer has

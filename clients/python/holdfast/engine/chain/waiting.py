@@ -31,14 +31,8 @@ RELEASE = "$release"
 TIMERS, RECORDS = b"\0", b"\1"
 SECOND_ARGUMENT, IS_REVISION = 1, 2  # the flags of a record
 SIGN = 1 << 63
-MOST_KEY_BYTES = 32 << 20  # the size limit of one key's map, which has to fit into the working copy
-ENTRY_BYTES = 64  # the overhead of an entry in state
 FAR_AHEAD = 86_400_000  # a timestamp this many ms ahead of the clock counts as wrong: its record could wait forever
 RELEASED_AT_ONCE = 256  # records released per timer, so that checkpoints can be cut in between
-NO_ROOM = (
-    "the state is near a limit. Use a state backend with more room (state.backend.type: rocksdb), or align the sources, so that "
-    "fewer records wait"
-)
 
 _HEAD = struct.Struct(">BQ")
 _RECORD = struct.Struct(">BQQ")
@@ -64,8 +58,6 @@ class Waiting:
         self._entries = entries
         self._codec = Pickled(operator.uid)
         self._handlers: dict[int, Each] = {}  # keyed by the SECOND_ARGUMENT flag
-        self._used = 0  # about how many bytes this attempt has added to the state
-        self._largest = 0  # the size of the largest entry that it has seen
         self._released: int | None = None  # the current record's timestamp, if the record has waited
 
     @staticmethod
@@ -82,13 +74,8 @@ class Waiting:
         if self._task.strict:
             return
         key = _HEAD.pack(0, time + SIGN) + name.encode()
-        held = self._entries._ordered()
-        if key in held:
-            return
-        if self._has_room(len(held)):
-            self._put(key, b"")
-        else:
-            self._overtakes(NO_ROOM)
+        if key not in self._entries._ordered():
+            self._entries.put(key, b"")
 
     def remove_timer(self, time: int, name: str) -> None:
         """Notes that an event timer fires or is deleted."""
@@ -96,7 +83,7 @@ class Waiting:
         held = self._entries._ordered()
         if key in held:
             has_others = len(held) > 1
-            self._remove(key, 0)
+            self._entries.remove(key)
             if has_others:
                 self._wake()
 
@@ -118,8 +105,10 @@ class Waiting:
 
         def take(value: Any) -> None:
             time = task.timestamp()
-            if operator.keyless or time is None or not self._blocks(time) or not self._hold(value, time, side):
+            if operator.keyless or time is None or not self._blocks(time):
                 handle(value)
+            else:
+                self._hold(value, time, side)
 
         return take
 
@@ -137,54 +126,31 @@ class Waiting:
             blocked = _time_of(record) <= time
         return blocked and not _is_far_ahead(time)
 
-    def _hold(self, value: Any, time: int, side: int) -> bool:
-        """Stores a record, and returns False if that is not possible."""
+    def _hold(self, value: Any, time: int, side: int) -> None:
         try:
             data = self._codec.pack([self._codec.hold(value)])[1]
         except Exception as error:
-            self._overtakes(f"pickle does not take a {type(value).__name__}: {error.__cause__ or error}")
-            return False
-        if 4 * (len(data) + ENTRY_BYTES) > min(self._entries._table.most(), MOST_KEY_BYTES):
-            self._overtakes("a record is too large for the state")
-            return False
+            raise StateError(
+                f"the record must wait for an earlier timer of its key, but pickle does not take a {type(value).__name__}: "
+                f"{error.__cause__ or error}"
+            ) from error
         # These timers are about to fire, or someone has deleted them from a savepoint.
         self._entries._remove_between(TIMERS, _HEAD.pack(0, self._time.reached + 1 + SIGN))
         flags = side | (IS_REVISION if self._task.revised() else 0)
-        self._put(_RECORD.pack(1, time + SIGN, self._task.copy.arrival()), bytes([flags]) + data)
+        self._entries.put(_RECORD.pack(1, time + SIGN, self._task.copy.arrival()), bytes([flags]) + data)
         self._wake()
-        return True
 
-    def _put(self, key: bytes, value: bytes) -> None:
-        self._used += ENTRY_BYTES + len(value)
-        self._largest = max(self._largest, ENTRY_BYTES + len(value))
-        self._entries.put(key, value)
-
-    def _remove(self, key: bytes, size: int) -> None:
-        self._used = max(self._used - ENTRY_BYTES - size, 0)
-        self._entries.remove(key)
-
-    def _has_room(self, entries: int) -> bool:
-        """Reports whether the map of the current key, given its number of entries, may grow."""
-        task = self._task
-        if not task.time.has_room or task.max_state_bytes and self._used >= task.max_state_bytes // 2:
-            return False
-        return bool(min(entries * self._largest, self._used + entries * ENTRY_BYTES) <= MOST_KEY_BYTES)
-
-    def _next(self) -> tuple[bytes | None, bool]:
-        """Returns the key of the first record, if that record may be released. Also returns whether the record is released only
-        for lack of room.
-        """
+    def _next(self) -> bytes | None:
+        """Returns the key of the first record, if that record may be released."""
         held = self._entries._ordered()
-        record = held.first(RECORDS)
+        record: bytes | None = held.first(RECORDS)
         if record is None:
-            return None, False
+            return None
         first, time = held.first(TIMERS), _time_of(record)
-        if first == record or time <= _time_of(first) or _is_far_ahead(time):
-            return record, False
-        return (None, False) if self._has_room(len(held)) else (record, True)
+        return record if first == record or time <= _time_of(first) or _is_far_ahead(time) else None
 
     def _wake(self) -> None:
-        if self._next()[0] is not None:
+        if self._next() is not None:
             self._time.set_release_timer(PENDING, RELEASE)
 
     def release(self) -> None:
@@ -193,13 +159,11 @@ class Waiting:
         held_key = operator.held_key()
         try:
             for _ in range(RELEASED_AT_ONCE):
-                key, forced = self._next()
+                key = self._next()
                 if key is None:
                     return
-                if forced:
-                    self._overtakes(NO_ROOM)
                 data = self._entries.get(key)
-                self._remove(key, len(data))
+                self._entries.remove(key)
                 self._released = _time_of(key)
                 label = REVISION if data[0] & IS_REVISION else PLAIN
                 task.send((self._released, label), task.units.run, operator, self._describe, self._deliver, data)
@@ -225,9 +189,3 @@ class Waiting:
         time = END_OF_TIME if self._released is None else self._released
         what = f"a record of {moment(time)} that had waited for a timer"
         return Unit("value", self._operator.uid, self._operator.current_key(), what, {"value": value}, time)
-
-    def _overtakes(self, why: str) -> None:
-        self._task.totals.of(self._operator.uid).notice("timer-overtaken", (
-            f"records of the key {self._operator.current_key()!r:.60} can reach the function before timers that are due earlier, "
-            f"because they cannot wait: {why}"
-        ))

@@ -118,22 +118,8 @@ class Hold(TimedOperator):
         self._pass_on(value, time, REVISES if self._task.revised() and self._consumer is not Consumer.COUNT_WINDOW else 0)
 
     def _store(self, admitted: Admission, value: Any, time: int, flags: int) -> None:
-        """Holds a value, or passes it on if it cannot be stored."""
-        try:
-            data = bytes([flags]) + self._encode(value)
-        except Exception as error:
-            if not self._feeds_operator:  # the program has asked for its values to be stored
-                raise
-            self._tally.notice("cannot-hold", (
-                "a result cannot be stored until it is final, so the next operator gets each of its versions: "
-                f"{error.__cause__ or error}"
-            ))
-            return self._pass_at_once(value, time)
-        if self._inputs.keep(admitted, data):
-            self._begin_wait(time)
-        else:
-            self._end_waits_before(time)
-            self._pass_on(value, time, flags)
+        self._inputs.keep(admitted, bytes([flags]) + self._encode(value))
+        self._begin_wait(time)
 
     def _encode(self, value: Any) -> bytes:
         return self._codec.pack([self._codec.hold(value)])[1]

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections import Counter
 from typing import Any
 
 from holdfast.engine.chain.operators import Operator
@@ -12,7 +11,6 @@ from holdfast.timers import BEGIN_OF_TIME, DATA_TIME, PENDING
 from .timer import DROP_TIMER, INPUT_TIMER, Timer, stored_data_timers
 
 FIRST_PURGE = 1024  # origins in an index
-ENTRY_BYTES = 128  # the overhead of an input or its timer in state
 
 
 class Index:
@@ -24,32 +22,13 @@ class Index:
         self._operator, self._time = operator, operator.time
         self._holders: dict[bytes, list[tuple[Any, int]]] = {}  # keys in the working copy's form, with the times of the inputs
         self._loaded, self._latest, self._purge_at = False, BEGIN_OF_TIME, FIRST_PURGE
-        self._bytes: Counter[int] = Counter()  # the approximate stored size of the inputs, by timestamp
-        self._used, self._freed_through = 0, BEGIN_OF_TIME
 
     def load(self) -> None:
         if self._loaded:
             return
         for timer, key in stored_data_timers(self._operator, INPUT_TIMER):
             self._register(timer.origin, key, timer.time)
-            self.count(timer.time, ENTRY_BYTES)
         self._loaded = True
-
-    def count(self, time: int, size: int) -> None:
-        """Adjusts the recorded size of the inputs at the given timestamp. The number of bytes may be negative."""
-        size = max(size, -self._bytes[time])  # restored inputs are counted only by their timers
-        self._bytes[time] += size
-        self._used += size
-
-    def has_room(self) -> bool:
-        """Reports whether there is room for more provisional inputs. Those inputs may use only half of a state's size limit,
-        because after a burst of results the node's warning could come too late.
-        """
-        task, passed = self._operator.task, self._time.passed
-        if passed > self._freed_through:
-            self._freed_through = passed
-            self._used -= sum(self._bytes.pop(time) for time in list(self._bytes) if time <= passed)
-        return bool(task.time.has_room and (not task.max_state_bytes or self._used < task.max_state_bytes // 2))
 
     def is_empty(self) -> bool:
         """Reports whether no key has provisional inputs left."""

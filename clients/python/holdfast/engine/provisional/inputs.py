@@ -13,7 +13,7 @@ from holdfast.errors import StateError
 from holdfast.state import MapState
 from holdfast.timers import BEGIN_OF_TIME, END_OF_TIME, PENDING
 
-from .index import ENTRY_BYTES, Index
+from .index import Index
 from .timer import DROP_TIMER, Timer
 
 INPUTS = "provisional-inputs"
@@ -22,7 +22,7 @@ INPUTS = "provisional-inputs"
     key:   time with its sign bit flipped | origin | number among the inputs of the origin
     value: version | with number 0, how many inputs the origin has | data
 
-The OVERFLOW entry holds the latest timestamp of any input for which there was no room."""
+Releases up to 0.6.0 took inputs as final if there was no room, and stored the latest timestamp of those in the entry OVERFLOW."""
 OVERFLOW = b"\0"
 SIGN = 1 << 63
 
@@ -107,35 +107,15 @@ class Inputs:
         origin = b"\xff" * 8 + self._task.copy.arrival().to_bytes(8, "big")
         return Admission(provisional=Input(time, origin, 0, 0, 1))
 
-    def keep(self, admitted: Admission, data: bytes | None) -> bool:
-        """Stores a provisional value. If there is no room, or no data, it returns False, and the value counts as final."""
+    def keep(self, admitted: Admission, data: bytes) -> None:
+        """Stores a provisional value."""
         new = admitted.provisional
         assert new is not None
-        if data is None or not self._has_room(len(data) + ENTRY_BYTES) or not (admitted.replaced or self._index.has_room()):
-            self._overflow(new.time)
-            return False
         self.replace(new, data)
-        self._index.count(new.time, len(data) + ENTRY_BYTES)
         if admitted.first is not None:
             self.replace(admitted.first._replace(total=admitted.first.total + 1), admitted.first.data)
         elif not admitted.replaced:  # otherwise the index already has the key
             self._index.add(new.origin, new.time)
-        return True
-
-    def _has_room(self, size: int) -> bool:
-        table = self._map._table
-        return bool(size <= table.most())
-
-    def _overflow(self, time: int) -> None:
-        """Notes that an input was treated as final, so that its later versions are not counted as well."""
-        self._task.totals.of(self._operator.uid).notice("no-room-for-provisional", (
-            "provisional results from upstream cannot be stored, so they are taken as final, and their later changes count as "
-            "late. Either pickle does not take them, or the state is near a limit: use a state backend with more room "
-            "(state.backend.type: rocksdb), or less lateness and fewer early results"
-        ))
-        if time > self._overflow_time():
-            self._map.put(OVERFLOW, _TIME.pack(time))
-            self._index.add(bytes(ORIGIN_BYTES), time)
 
     def _overflow_time(self) -> int:
         data = self._map.get(OVERFLOW)
@@ -159,7 +139,6 @@ class Inputs:
         inputs = [first, *filter(None, (self._get(first._replace(number=number).key()) for number in range(1, first.total)))]
         for kept in inputs:
             self._map.remove(kept.key())
-            self._index.count(kept.time, -len(kept.data) - ENTRY_BYTES)
         return inputs
 
     def _take(self, keys: list[bytes]) -> list[Input]:
@@ -215,7 +194,6 @@ class Inputs:
         """Removes inputs before they are final. Later withdrawals do not find those inputs."""
         for kept in inputs:
             self._map.remove(kept.key())
-            self._index.count(kept.time, -len(kept.data) - ENTRY_BYTES)
             self._index.remove(kept.origin, kept.time)
 
     def take_withdrawn(self, timer: Timer) -> list[Input]:
@@ -225,7 +203,6 @@ class Inputs:
         first = self._get(_KEY.pack(timer.subject + SIGN, timer.origin, 0))
         if first is None or first.version > timer.version:
             return []
-        self._index.count(first.time, ENTRY_BYTES)  # the origin's timer stays
         return self._take_origin(first)
 
     def take_final(self, timestamp: int) -> list[Input]:

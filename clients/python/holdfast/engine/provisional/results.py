@@ -138,6 +138,6 @@ class Results:
         if "revised" not in tally.notices:
             tally.notice("revised", (
                 f"the input of the window that ends at {moment(window_end)} changed after the window had closed, so its whole "
-                "result was emitted again. Later windows, joins and upsert tables replace the earlier result. Kafka and printed "
-                "output get both, unless final() comes before them"
+                "result was emitted again. Later windows, joins and upsert tables replace the earlier result. Printed output "
+                "and consumers that have asked for revisions get both"
             ))

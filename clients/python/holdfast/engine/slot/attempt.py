@@ -275,6 +275,8 @@ class Attempt:
     def _finish(self) -> None:
         """Flushes everything, waits for the last checkpoint and for the output, and sends Finished (8.2)."""
         checkpoints, window = self.checkpoints, self.window
+        if self.time is not None:
+            self.time.close_processing_windows()
         checkpoints.end_input()
         self._times.turn(IDLE)
         marks = None

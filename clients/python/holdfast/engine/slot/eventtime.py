@@ -204,7 +204,6 @@ class EventTime:
             self._loads = False
             self._head_start.end(self)
         data_time = mark.data_time_ms if mark.HasField("data_time_ms") else None
-        self._keeper.has_room = not mark.state_near_limit
         self._keeper.tables_ended |= mark.tables_ended
         self._keeper.covered = mark.covered_checkpoint_id if mark.HasField("covered_checkpoint_id") else ALL_COVERED
         self._keeper.joins_ended_at = mark.join_data_time_ms if mark.HasField("join_data_time_ms") else None
@@ -243,6 +242,11 @@ class EventTime:
         if self._source is not None and not self._source.last:
             self._source.last = True
             self._source.tell()
+
+    def close_processing_windows(self) -> None:
+        """Emits the windows in processing time that are open at the end of the input."""
+        self._keeper.close_processing_windows()
+        self._let_out()
 
     def tell(self) -> None:
         """Reports the source's event-time progress before a cut."""

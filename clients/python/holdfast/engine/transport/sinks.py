@@ -148,13 +148,14 @@ class Lines(Output):
 
     _lock = threading.Lock()
 
-    def __init__(self, uid: str, file: TextIO | None) -> None:
+    def __init__(self, uid: str, file: TextIO | None, is_revision: Callable[[], bool] | None = None) -> None:
+        """`is_revision` is None if no value can be a revision."""
         self._file, self.rows = file, []
         append = self.rows.append
 
         def put(value: Any) -> None:
             try:
-                append(str(value))
+                append(f"{value!s} (revision)" if is_revision and is_revision() else str(value))
             except USER_CODE as error:
                 blame(error, uid)
                 raise

@@ -7,10 +7,11 @@ from functools import reduce
 from typing import Any
 
 from holdfast.aggregates import ToList
-from holdfast.engine.aggregate.accumulators import Accumulators
+from holdfast.engine.aggregate.accumulators import PARTIAL, Accumulators
 from holdfast.engine.chain.operators import Operator
 from holdfast.engine.provisional.inputs import Input, Inputs
 from holdfast.engine.statecodec.storedclasses import unpickle
+from holdfast.errors import StateError
 
 from .plan import Plan
 from .values import BothSides, Values
@@ -45,21 +46,21 @@ class Contents:
             )
         if self._lists:
             count = held and (held[self._lists[0]] if self._plan.names else held)
-            self._values.add(position, self._task.copy.arrival() if self._by_arrival else count or 0, value)
+            self._values.add(position, self._task.copy.arrival() if self._by_arrival or count is PARTIAL else count or 0, value)
         return self._accumulators.add(value, held)
 
-    def encode_input(self, value: Any) -> bytes | None:
+    def encode_input(self, value: Any) -> bytes:
         """Returns the data of a provisional input: an accumulator if accumulators can be merged, and otherwise the value itself.
         """
         if self._accumulators.merges:
             return self._accumulators.codec.encode(self._accumulators.add(value, None))
-        stored = self._values.encode(value) if self._lists else None
+        stored = self._values.encode(value) if self._lists else b""
         if self.is_list:
             return stored
         try:
             data = pickle.dumps(value, 5)
-        except Exception:
-            return None
+        except Exception as error:
+            raise StateError(f"a result must be stored until it is final, but pickle does not take it: {error}") from error
         self._accumulators.add(value, None)  # a value that the aggregate refuses fails now, as a record
         return data
 
@@ -94,7 +95,7 @@ class Contents:
             if not self._plan.names:
                 return values
             for i in self._lists:
-                value[i] = values
+                value[i] = None if value[i] is None else values
         return value
 
     def discard(self, start: int, end: int) -> None:

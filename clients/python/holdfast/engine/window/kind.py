@@ -131,17 +131,15 @@ class TimeKind(WindowOperator):
             self._add_value(value, time)
 
     def _add_provisional(self, value: Any, time: int, label: Label) -> None:
-        """Stores a provisional value separately, replacing its earlier versions. A value that cannot be stored is treated as
-        final.
-        """
+        """Stores a provisional value separately, replacing its earlier versions."""
         existed = self._has_inputs(time)
         admitted = self._inputs.admit(label, time)
         if admitted.late:
             return self._add_late(value, time)
-        kept = admitted.provisional is not None and self._inputs.keep(admitted, self._contents.encode_input(value))
-        if kept or admitted.replaced:
+        if admitted.provisional is not None:
+            self._inputs.keep(admitted, self._contents.encode_input(value))
             self._inputs_changed(time, existed)
-        if not (kept or admitted.outdated):
+        elif not admitted.outdated:
             self._add_value(value, time)
 
     def _has_inputs(self, time: int) -> bool:

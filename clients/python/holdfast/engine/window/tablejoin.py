@@ -66,8 +66,8 @@ class TableJoin(JoinOperator):
         admitted, revision = self._inputs.admit(label, time), label is not None and label.revision
         if admitted.outdated:
             return
-        if admitted.provisional and self._inputs.keep(admitted, bytes([LEFT_SIDE, mark_of(label)]) + self._waiting.encode(value)):
-            return
+        if admitted.provisional:
+            return self._inputs.keep(admitted, bytes([LEFT_SIDE, mark_of(label)]) + self._waiting.encode(value))
         self._waiting.append(time, value, REVISION_FLAG if revision else 0)
 
     def _wait_for_checkpoint(self, value: Any, checkpoint: int, label: Label | None) -> None:

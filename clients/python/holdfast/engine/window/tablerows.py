@@ -42,8 +42,9 @@ class TableRows:
             flags = COVERS_PROVISIONAL
             self._cover_oldest(rows)
         admitted = self._inputs.admit(label, END_OF_TIME)
-        stored = admitted.provisional and self._inputs.keep(admitted, self._encode(row, flags, self._operator.task.timestamp()))
-        if (rows := self._provisional_rows()) and stored:
+        if admitted.provisional:
+            self._inputs.keep(admitted, self._encode(row, flags, self._operator.task.timestamp()))
+        if (rows := self._provisional_rows()) and admitted.provisional:
             self._entries.put(NEWEST, self._decode(rows[-1]))
         else:
             self._put_final(rows, row)

@@ -186,22 +186,22 @@ public class DataStream<T> {
     }
 
     /**
-     * Delays each value until the value can no longer change, and then emits it once. Put this operator before anything that acts
-     * on the result of a window or a join, such as an alert. A result is provisional as long as later records may still change
-     * it. This happens, for example, when the clock closes a window during a pause in the input. The operator holds such a value
-     * for as long as necessary, and drops any value that is withdrawn. At the end of the input, the operator emits all remaining
-     * values.
-     *
-     * <p>After this operator, event-time timers wait for the data too, so a pause of the input fires none. For that purpose, the
-     * operator may follow a source directly.
+     * Delays each value until the value can no longer change, and then emits it once. Results for a consumer that cannot take them
+     * back wait for the data by default. Use this operator to wait for the end of a window's allowed lateness or early results too,
+     * or on one branch of a window whose other branch, such as an upsert table, should follow the clock. The operator drops any
+     * value that is withdrawn, and emits all remaining values at the end of the input.
      */
     public SingleOutputStreamOperator<T> finalResults() {
         return finalResults(Duration.ZERO);
     }
 
     /**
-     * Like {@link #finalResults()}, but holds a value for at most {@code longestWait}; zero means no limit. If the result changes
-     * after that, its new version is emitted too, and the job reports the late change.
+     * Like {@link #finalResults()}, but emits a value {@code longestWait} after the clock has closed its window; zero means no
+     * limit. So the last window of a silent input has a result. If the result changes after that, its new version is emitted too,
+     * and the job reports the late change.
+     *
+     * <p>The event-time timers of the functions downstream wait for the data only that long too. For that purpose, the operator
+     * may follow a source directly.
      */
     public SingleOutputStreamOperator<T> finalResults(Duration longestWait) {
         if (longestWait.isNegative()) {
@@ -213,8 +213,9 @@ public class DataStream<T> {
     }
 
     /**
-     * Gives each version of a provisional result at once to the keyed functions, asynchronous calls and count windows that read the
-     * returned stream, also through keyBy and stateless functions. By default they get each result once, when it is final.
+     * Asks for the results of a window or a join as soon as the clock closes it, and again whenever they change. The request lasts
+     * through keyBy and stateless functions. By default, Kafka, keyed functions and other consumers that cannot take a result back
+     * get it once, when records show that it is complete. Files and tables without a key always wait.
      */
     public DataStream<T> withRevisions() {
         List<Node.Edge> marked = edges.stream().map(edge -> new Node.Edge(edge.from(), edge.tag(), edge.routing(), true)).toList();

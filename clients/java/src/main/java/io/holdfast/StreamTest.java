@@ -89,7 +89,7 @@ public final class StreamTest implements AutoCloseable {
     /** Returns a list to which the values of the stream are added as they come. */
     public <T> List<T> output(DataStream<T> stream) {
         Results<T> results = new Results<>(Collections.synchronizedList(new ArrayList<>()));
-        stream.addSink(new SinkFunction<>() {
+        stream.withRevisions().addSink(new SinkFunction<>() {
             @Override
             public void invoke(T value) {
                 results.values.add(value);
@@ -104,7 +104,7 @@ public final class StreamTest implements AutoCloseable {
      */
     public <T> List<T> standing(DataStream<T> stream) {
         Standing<T> standing = new Standing<>();
-        stream.addSink(new SinkFunction<>() {
+        stream.withRevisions().addSink(new SinkFunction<>() {
             @Override
             public void invoke(T value) {
                 standing.note(value);
@@ -119,9 +119,9 @@ public final class StreamTest implements AutoCloseable {
     }
 
     /**
-     * Advances the watermark as the clock does while the input is silent. Windows up to this time emit their results. A value
-     * that is sent later for such a window revises the window's result. Revisions stop once {@link #watermark} has also passed
-     * the window.
+     * Advances the watermark as the clock does while the input is silent. It fires no timers, and closes the windows whose results
+     * can be replaced, as those of {@link #output} can. A value that is sent later for such a window revises the window's result.
+     * Revisions stop once {@link #watermark} has also passed the window.
      */
     public void idleUntil(long time) throws Exception {
         runner().advance(time, Long.MIN_VALUE, runner().clock());
@@ -186,7 +186,7 @@ public final class StreamTest implements AutoCloseable {
 
     private LocalRunner runner() throws Exception {
         if (runner == null) {
-            runner = new LocalRunner(env.finished(), env.plan.getSettingsMap());
+            runner = new LocalRunner(env.finished());
         }
         return runner;
     }

@@ -164,16 +164,15 @@ class WithdrawalsTest {
     }
 
     @Test
-    void theEndOfAnImplicitWaitReleasesTheResultsOfAKeyInTheOrderOfTime() throws Exception {
-        test.env().configure(new Configuration().setString("pipeline.max-idle-lag", "10 s"));
+    void theClockEndsNoWaitOfAKeyedFunction() throws Exception {
         List<String> output = test.output(byLetter(counts(Duration.ZERO)).map(text -> text));
         words.send("a", 1100);
         words.send("a", 1200);
         test.idleUntil(5000);
-        test.advance(Duration.ofSeconds(9));
+        test.advance(Duration.ofHours(1));
         words.send("a", 100);
         assertEquals(List.of(), output);
-        test.advance(SECOND);
+        test.watermark(2000);
         assertEquals(List.of("a1", "a2"), output);
     }
 
@@ -191,8 +190,8 @@ class WithdrawalsTest {
     }
 
     @Test
-    void timersAfterFinalWaitForTheDataOrForTheLongestWait() throws Exception {
-        List<String> unlimited = test.output(byLetter(words.stream().finalResults()).process(new Alarm()));
+    void timersWaitForTheDataOrForTheLongestWaitOfFinal() throws Exception {
+        List<String> unlimited = test.output(byLetter(words.stream()).process(new Alarm()));
         List<String> limited = test.output(byLetter(words.stream().finalResults(Duration.ofMinutes(1))).process(new Alarm()));
         words.send("a", 100);
         words.send("b", 200);

@@ -5,33 +5,33 @@ import io.holdfast.simple.v1.Input;
 import io.holdfast.simple.v1.JoinKind;
 import io.holdfast.simple.v1.Step;
 import io.holdfast.simple.v1.WindowAssigner;
+import java.util.Arrays;
 import java.util.List;
-import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /**
- * Computes, as a node does, how long each step's inputs and results may still change after data time has passed their timestamps.
+ * Computes, as a node does, how long each step's inputs and results may still change after data time has passed their timestamps,
+ * and which steps wait for the data.
  */
 final class LocalLags {
-    private static final Map<String, Long> UNITS = Map.of("s", 1000L, "m", 60_000L, "h", 3_600_000L, "d", 86_400_000L);
+    /** What consumers make of results that the clock has made due. The last verdict counts (docs/internals/timing.md). */
+    private enum Verdict { UNREAD, TOLERATED, REPLACED, HELD, REQUESTED, REFUSED }
 
     final long[] ofInputs;
     final long[] ofResults;
     /** Whether an input of each step can have provisional records. */
     final boolean[] takesProvisional;
-    /** How long the watermark of a function waits for the data at most, in ms. It is 0 unless a hold comes before the step. */
-    final long[] timeWaits;
+    /** Whether a step is a window or a join whose results the clock must not make due. */
+    final boolean[] waitsForData;
+    /** The longest wait of any final step upstream, in ms, or 0 if there is none. */
+    private final long[] timeWaits;
     private final boolean[] provisional;
     private final List<Step> steps;
     private final boolean strict;
-    private final long maxIdleLag;
 
-    LocalLags(List<Step> steps, boolean strict, Map<String, String> settings) {
+    LocalLags(List<Step> steps, boolean strict) {
         this.steps = steps;
         this.strict = strict;
-        Matcher lag = Pattern.compile("(\\d+)\\s*(ms|milli|[smhd]|$)").matcher(settings.getOrDefault("pipeline.max-idle-lag", ""));
-        maxIdleLag = lag.find() ? Long.parseLong(lag.group(1)) * UNITS.getOrDefault(lag.group(2), 1L) : 5 * UNITS.get("m");
+        waitsForData = new boolean[steps.size()];
         timeWaits = new long[steps.size()];
         ofInputs = new long[steps.size()];
         ofResults = new long[steps.size()];
@@ -44,13 +44,64 @@ final class LocalLags {
                 int from = input.getStep();
                 if (step.getJoin().getKind() != JoinKind.JOIN_KIND_TABLE || input.getArgument() == 0) {
                     ofInputs[i] = Math.max(ofInputs[i], ofInputs[from] + ofResults[from]);
-                    timeWaits[i] = Math.max(timeWaits[i], Math.max(timeWaits[from], longestWait(step, input)));
+                    timeWaits[i] = Math.max(timeWaits[i], Math.max(timeWaits[from], step.hasFinal() ? longestWait(step, input) : 0));
                     takes |= isProvisional(input);
                 }
             }
             takesProvisional[i] = takes;
             plan(i, step, takes);
         }
+        route();
+    }
+
+    private void route() {
+        Verdict[] verdicts = new Verdict[steps.size()];
+        Arrays.fill(verdicts, Verdict.UNREAD);
+        for (int i = steps.size() - 1; i >= 0; i--) {
+            Step step = steps.get(i);
+            boolean followsClock = strict || verdicts[i] == Verdict.REPLACED || verdicts[i] == Verdict.REQUESTED;
+            waitsForData[i] = !followsClock && provisional[i] && usesEventTime(step);
+            for (Input input : step.getInputsList()) {
+                Verdict verdict = verdictOn(i, input, verdicts[i]);
+                if (isProvisional(input) && verdict.compareTo(verdicts[input.getStep()]) > 0) {
+                    verdicts[input.getStep()] = verdict;
+                }
+            }
+        }
+    }
+
+    /** Returns what a step makes of an input's results if the clock has made them due, given the verdict of its own consumers. */
+    private Verdict verdictOn(int index, Input input, Verdict own) {
+        Step step = steps.get(index);
+        boolean hasKey = !step.getConnectorSink().getPropertiesOrDefault("key", "").isEmpty();
+        if (input.getRevisions() || step.getFinal().getLongestWaitMs() > 0) {
+            return Verdict.REQUESTED;
+        } else if (step.getName().equals("Sink: Print") || hasKey) {
+            return Verdict.REPLACED;
+        } else if (step.hasFinal() || waitsForData[index] && (step.hasWindow() || step.getJoin().hasAssigner())) {
+            return Verdict.TOLERATED;
+        } else if (longestWait(step, input) > 0 || step.hasConnectorSink() && !step.getConnectorSink().getConnector().equals("program")) {
+            return Verdict.HELD;
+        }
+        boolean passesOn = isStateless(step) || usesEventTime(step) || step.hasJoin() && input.getArgument() == 0;
+        return passesOn && own != Verdict.UNREAD ? own : Verdict.REFUSED;
+    }
+
+    private static boolean usesEventTime(Step step) {
+        WindowAssigner by = step.hasJoin() ? step.getJoin().getAssigner() : step.getWindow().getAssigner();
+        boolean isTimed = step.hasWindow() || step.hasJoin() && step.getJoin().getKind() != JoinKind.JOIN_KIND_TABLE;
+        return isTimed && by.getCount() == 0 && !by.getProcessingTime();
+    }
+
+    /** Returns how long the watermark of a function waits for the data at most, in ms. It is 0 if it does not wait. */
+    long timeWait(int index) {
+        return timeWaits[index] > 0 || strict ? timeWaits[index] : Long.MAX_VALUE;
+    }
+
+    /** Returns the watermark of a step that waits for the data, given its data time. A session ends once no value can join it. */
+    long watermarkAt(int index, long dataTime) {
+        long grace = ofResults[index] - lateness(steps.get(index));
+        return dataTime == Long.MAX_VALUE ? dataTime : Math.max(dataTime, Long.MIN_VALUE + grace) - grace;
     }
 
     private boolean isProvisional(Input input) {
@@ -64,7 +115,7 @@ final class LocalLags {
         }
         boolean keyed = step.hasFunction() && step.getInputsList().stream().anyMatch(in -> !in.getKeyType().isEmpty());
         boolean irreversible = keyed || step.getFunction().getCapacity() > 0 || step.getWindow().getAssigner().getCount() > 0;
-        return irreversible && isProvisional(input) && !input.getRevisions() && !strict ? maxIdleLag : 0;
+        return irreversible && isProvisional(input) && !input.getRevisions() && !strict ? Long.MAX_VALUE : 0;
     }
 
     private void plan(int index, Step step, boolean takes) {

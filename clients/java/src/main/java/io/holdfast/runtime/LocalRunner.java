@@ -67,7 +67,7 @@ public final class LocalRunner {
     private long clock;
     private Row emitted;
 
-    public LocalRunner(Graph graph, Map<String, String> settings) throws Exception {
+    public LocalRunner(Graph graph) throws Exception {
         this.graph = graph;
         steps = graph.compile();
         if (!graph.committedSinks().isEmpty()) {
@@ -76,7 +76,7 @@ public final class LocalRunner {
         strict = graph.modes.strictTime();
         watermarks = steps.stream().mapToLong(any -> Long.MIN_VALUE).toArray();
         dataTimes = watermarks.clone();
-        lags = new LocalLags(steps, strict, settings);
+        lags = new LocalLags(steps, strict);
         for (int i = 0; i < steps.size(); i++) {
             switch (steps.get(i).getKindCase()) {
                 case FUNCTION -> {
@@ -175,7 +175,8 @@ public final class LocalRunner {
         for (Map.Entry<Integer, LocalStep> step : running.entrySet()) {
             int index = step.getKey();
             long ownDataTime = Math.max(dataTimes[index], lags.dataTime(index, dataTime));
-            long ownWatermark = Math.max(ownDataTime, sourceWatermark(index));
+            long ownWatermark = lags.waitsForData[index]
+                    ? lags.watermarkAt(index, ownDataTime) : Math.max(ownDataTime, sourceWatermark(index));
             for (LocalEdge edge : edges.stream().filter(one -> one.to == index).toList()) {
                 edge.release(ownDataTime);
             }
@@ -187,9 +188,9 @@ public final class LocalRunner {
         }
     }
 
-    /** Returns the watermark of the sources. A function after a hold gets the one from before its wait for the data. */
+    /** Returns the watermark of the sources. A function gets the one from before its wait for the data. */
     private long sourceWatermark(int index) {
-        long wait = steps.get(index).hasFunction() ? lags.timeWaits[index] : 0;
+        long wait = steps.get(index).hasFunction() ? lags.timeWait(index) : 0;
         return wait > clock ? Long.MIN_VALUE : sourceWatermarks.floorEntry(wait == 0 ? clock : clock - wait - TIME_WAIT_MARGIN).getValue();
     }
 
