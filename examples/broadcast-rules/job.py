@@ -51,6 +51,6 @@ class Check(hf.KeyedCoProcessFunction):
 env = hf.StreamExecutionEnvironment().enable_exactly_once()
 payments = env.from_source(hf.FileSource("payments.csv", hf.Csv(), event_time="at"), Payment, uid="payments")
 rules = env.from_source(hf.FileSource("rules.csv", hf.Csv(), event_time="at"), Rule, uid="rules")
-by_id = payments.final(uid="final").key_by(lambda payment: payment.id)
+by_id = payments.key_by(lambda payment: payment.id)
 by_id.connect(rules.broadcast()).process(Check(), uid="check").print()
 env.execute("broadcast-rules")

@@ -282,8 +282,8 @@ type ExponentialDelay struct {
 
 // Time says how event time moves, see docs/guides/time.md.
 type Time struct {
-	Strict         bool          `key:"pipeline.strict-time" group:"Time" default:"false" about:"Only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By default the clock closes windows too, and records that come afterwards revise their results."`
-	MaxIdleLag     time.Duration `key:"pipeline.max-idle-lag" default:"5 min" min:"1 ms" about:"How long a partition may be silent while others deliver, before windows stop being kept for its records. It has no effect in strict time."`
+	Strict         bool          `key:"pipeline.strict-time" group:"Time" default:"false" about:"Only records move event time, as in Flink: a silent partition holds time back without a limit. By default the clock also closes the windows whose results can be replaced."`
+	MaxIdleLag     time.Duration `key:"pipeline.max-idle-lag" default:"5 min" min:"1 ms" about:"How long a partition may be silent while others deliver, before results and timers stop waiting for its records. It has no effect in strict time."`
 	FlinkSemantics bool          `key:"pipeline.flink-semantics" default:"false" about:"For programs that come from Flink: selects strict time, and in Java also Flink's behaviour of builders and JSON schemas."`
 }
 

@@ -22,7 +22,7 @@ def named(windows=TENS, **aggregates):
 
 @pytest.mark.parametrize("new, result", [
     (dict(total=hf.Sum(), count=hf.Count()), dict(total=350, count=3)), (dict(total=hf.Sum()), dict(total=350)),
-    (dict(count=hf.Count(), top=hf.Max(), total=hf.Sum(), all=hf.ToList()), dict(count=3, top=50, total=350, all=[50])),
+    (dict(count=hf.Count(), top=hf.Max(), total=hf.Sum(), all=hf.ToList()), dict(count=3, top=None, total=350, all=None)),
 ])
 def test_aggregates_are_found_by_their_names(new, result):
     test = StreamTest(named(count=hf.Count(), total=hf.Sum()))
