@@ -61,10 +61,6 @@ func expectPending(t *testing.T, p *process) {
 		check.Write(t, "pending/after.txt", got)
 	}
 	want := check.List(t, "pending/after.txt")
-	// The window of the clock has ended only if this machine's clock has passed that of the machine that wrote the store.
-	if written, err := os.Stat(root + "/files/tokens.yaml"); err != nil || time.Since(written.ModTime()) < 5*time.Minute {
-		want, got = without(want, "clock"), without(got, "clock")
-	}
 	if differs := difference(want, got); differs != "" {
 		t.Errorf("the results differ from those that the release gives:%s", differs)
 	}

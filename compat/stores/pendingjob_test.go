@@ -173,6 +173,7 @@ func (p *process) results() []string {
 	var lines []string
 	early := map[string]string{}
 	for line := range strings.Lines(subtask.ReplaceAllString(p.out.String(), "")) {
+		line = strings.Replace(line, " (revision)", "", 1) // releases up to 0.6.0 did not mark revisions
 		if words := strings.Fields(line); len(words) > 1 && words[0] == "early" {
 			early[words[1]] = strings.TrimSpace(line)
 		} else {

@@ -123,6 +123,13 @@ func (f *Feed) Close() (through int64) {
 	return end - program.OutOfOrder.Milliseconds() - 1
 }
 
+// Next returns about the time that the next records will have.
+func (f *Feed) Next() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.base + f.next*step
+}
+
 // Flow writes n records to each partition every few milliseconds, until stop is called, which waits until the brokers have them all.
 func (f *Feed) Flow(n int, every time.Duration) (stop func()) {
 	done := make(chan struct{})

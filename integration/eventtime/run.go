@@ -1,8 +1,10 @@
 package eventtime
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -14,6 +16,7 @@ import (
 	"github.com/holdfast-io/holdfast/integration/eventtime/program"
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
+	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
 
 // Languages are those in which there are programs.
@@ -86,6 +89,17 @@ func (r *Run) WaitTime(time int64) {
 		reader.ToEnd(func(rec *kgo.Record) { newest = max(newest, rec.Timestamp.UnixMilli()) })
 		if newest < time {
 			return fmt.Errorf("the newest is of %d", newest)
+		}
+		return nil
+	})
+}
+
+// WaitWatermark waits until some subtask's watermark has passed a time.
+func (r *Run) WaitWatermark(time int64) {
+	r.T.Helper()
+	r.C.WaitJob(r.Job.Name, fmt.Sprint("a watermark past ", time), func(d *holdfastv1.JobDescription) error {
+		if !slices.ContainsFunc(d.Subtasks, func(s *holdfastv1.SubtaskDescription) bool { return s.GetFlow().GetWatermarkMs() > time }) {
+			return errors.New("no subtask has one")
 		}
 		return nil
 	})

@@ -182,7 +182,7 @@ var scenarioGroups = []group{
 	},
 	// These keep both cores busy by themselves, and take several times as long if they run side by side.
 	{
-		name: "e2e", packages: list("integration/e2e/chaos"), tests: "^TestTime_(EachRoleKilled|LastWindowCloses)$",
+		name: "e2e", packages: list("integration/e2e/chaos"), tests: "^TestTime_(EachRoleKilled|APauseChangesNoResult)$",
 		subtests: list("go_1", "go_4", "python_1", "python_4"), needs: cluster, lock: "cores", limit: time.Hour,
 	},
 	{

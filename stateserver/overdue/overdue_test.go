@@ -16,6 +16,7 @@ const (
 	table  = `sink {connector: "postgres" properties {key: "key" value: "id"}}`
 	kafka  = `sink {connector: "kafka"}`
 	timers = `states {name: "$event-time"}`
+	waits  = " waits_for_data: true"
 )
 
 var months, days = windows("months: 1"), windows("size_ms: 86400000 slide_ms: 86400000")
@@ -75,7 +76,9 @@ func TestObstacle_NothingMayActOnTheGuess(t *testing.T) {
 		{[]string{months, "", table}, true, ""},
 		{[]string{months, `name: "Sink: Print"`}, true, ""},
 		{[]string{days, months, table}, false, ""},
-		{[]string{months, "hold {}", timers, kafka}, false, ""},
+		{[]string{months, "hold {}", timers + waits, kafka}, false, ""},
+		{[]string{timers + waits, months, table}, false, ""},
+		{[]string{days, months + waits, kafka}, false, ""},
 		{[]string{days, months, table}, true, "limited size"},
 		{[]string{months, "", kafka}, false, `"3" could not take`},
 		{[]string{months, ""}, false, `"2" could not take`},

@@ -282,7 +282,7 @@ func testClock(t *testing.T, c *harness.Cluster) {
 		steps { uid: "f" inputs { step: 0 partitioning: PARTITIONING_BY_KEY } function { timers: true states { name: "n" kind: STATE_KIND_VALUE type: "int64" ttl_ms: 20 } } }
 		steps { inputs { step: 0 partitioning: PARTITIONING_BY_KEY } window { assigner { size_ms: 1000 } } }
 		steps { uid: "print" inputs { step: 1 } function { sink: true } }
-		steps { uid: "results" inputs { step: 2 } function { sink: true } }
+		steps { uid: "results" inputs { step: 2 revisions: true } function { sink: true } }
 		steps { uid: "late" inputs { step: 2 output: 1 } function { sink: true } }`), functions{"f": func(r *record) error {
 		if r.Kind == simplev1.CallKind_CALL_KIND_PROCESSING_TIMERS && r.state(0) == nil {
 			r.emit(0, nil, "gone")

@@ -212,12 +212,13 @@ class DataStream:
 
         Results for a consumer that cannot take them back wait for the data by default. Use `final` to wait for the end of a
         window's allowed lateness or early results too, or on one branch of a window whose other branch, such as an upsert table,
-        should follow the clock. `final` drops any value that is withdrawn, and emits all remaining values at the end of the input.
-        Values are held as pickles, unless `returns` has declared their type.
+        should follow the clock. `final` drops any value that is withdrawn, and emits all remaining values at the end of the
+        input. Values are held as pickles, unless `returns` has declared their type.
 
         With `longest_wait`, a value is emitted that long after the clock has closed its window, so the last window of a silent
         input has a result. If the result changes later, the new version is emitted too, and the job reports the late change. The
-        event-time timers of the functions after `final` then wait for the data only that long. For that, it may follow a source."""
+        event-time timers of the functions after `final` then wait for the data only that long. For that, it may follow a
+        source."""
         wait = 0 if longest_wait is None else milliseconds("the longest wait", longest_wait)
         final = self._hold(FastHold(self._stored_form()), uid, wait)
         final._node.row_type = self._type()
@@ -228,8 +229,8 @@ class DataStream:
         lasts through `key_by` and stateless functions.
 
         Without it, Kafka, keyed functions and other consumers that cannot take a result back get it once, when records show that
-        it is complete. Files and tables without a key always wait. If the window also feeds another sink that appends, put `final`
-        before that one. Early results, and those within the allowed lateness, never wait."""
+        it is complete. Files and tables without a key always wait. If the window also feeds another sink that appends, put
+        `final` before that one. Early results, and those within the allowed lateness, never wait."""
         stream = copy(self)
         stream._inputs = [replace(given, revisions=True) for given in self._inputs]
         return stream

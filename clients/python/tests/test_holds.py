@@ -130,6 +130,13 @@ def test_the_clock_closes_a_window_only_if_all_its_results_can_be_replaced(consu
     assert waiting(lambda words: [consume(rows) for rows in [counts(words)] for consume in consumers]) == ["counts"] * waits
 
 
+def test_dead_letters_make_no_window_wait() -> None:
+    env = hf.StreamExecutionEnvironment("unix:nowhere")
+    env.on_record_error(hf.dead_letter("letters"))
+    counts(env.from_source(hf.KafkaSource("in", {"bootstrap.servers": "nowhere"}))).print()
+    assert not any(one.waits_for_data for one in env.job_spec("job").operators)
+
+
 def test_a_table_join_gets_no_row_that_the_clock_has_made() -> None:
     assert waiting(lambda words: words.key_by(str).join_table(counts(words).key_by(word), max).print()) == ["counts"]
 

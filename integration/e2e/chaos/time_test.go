@@ -4,7 +4,6 @@ package chaos
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"testing"
 	"time"
@@ -16,15 +15,19 @@ import (
 	"github.com/holdfast-io/holdfast/integration/kafka"
 )
 
-// TestTime_LastWindowCloses lets the input of windows, timers and joins end without any record that would bring time forward: all
-// results come, once each, and are those that follow from the records and their times.
-func TestTime_LastWindowCloses(t *testing.T) {
+// TestTime_APauseChangesNoResult stalls the input of windows, timers and joins until the clock has moved the watermark past the next
+// records. All results come once, and are those that follow from the records and their times.
+func TestTime_APauseChangesNoResult(t *testing.T) {
 	harness.RequireEnv(t, harness.EnvBin)
 	eachKind(t, func(t *testing.T, feed *eventtime.Feed, begin func(func(*eventtime.Run)) []*eventtime.Run) {
 		feed.Produce(200)
 		feed.Flush()
 		runs := begin(func(r *eventtime.Run) { r.Program.Idle, r.Program.Quiet = time.Second, 2*time.Second })
-		judge(t, math.MaxInt64, runs)
+		for _, r := range runs {
+			r.WaitWatermark(feed.Next())
+		}
+		feed.Produce(200)
+		judge(t, feed.Close(), runs)
 	})
 }
 

@@ -93,6 +93,20 @@ func TestHold_ConsumersGetEachResultOnce(t *testing.T) {
 	}
 }
 
+func TestHold_AQuietInputEndsTheWaitInOrder(t *testing.T) {
+	test, in := start(t)
+	out := seenByKeyed(test, holdfast.FinalWithin(mapped(counts(seconds(in)), "text", text), "final", 5*time.Minute))
+	in.SendAt(1100, "a")
+	test.Quiet(5000)
+	test.Advance(3 * time.Minute)
+	in.SendAt(100, "a")
+	out.Expect()
+	test.Advance(2 * time.Minute)
+	out.Expect("a 0-1000 1", "a 1000-2000 1")
+	test.End()
+	out.Expect()
+}
+
 func TestHold_RequestedResultsPassAfterEarlierOnes(t *testing.T) {
 	test, in := start(t)
 	out := seenByKeyed(test, mapped(byClock(test, counts(seconds(in).AllowedLateness(time.Minute))), "text", text))

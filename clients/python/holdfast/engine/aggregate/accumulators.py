@@ -131,7 +131,8 @@ class Accumulators:
         adds = [partial(part.add_rows, part.column(values)) for part in self._parts]
         if not self._names:
             return adds[0]
-        return lambda rows, held: [one if one is PARTIAL else add(rows, one) for add, one in zip(adds, held or [None] * len(adds))]
+        empty = [None] * len(adds)
+        return lambda rows, held: [one if one is PARTIAL else add(rows, one) for add, one in zip(adds, held or empty)]
 
     def whole(self, parts: list[Any]) -> Any:
         """Returns the result of a window from the held accumulators of its parts."""

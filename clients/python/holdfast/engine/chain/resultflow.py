@@ -149,7 +149,8 @@ def route(nodes: Sequence[Node], strict: bool) -> None:
         flow = node.flow
         flow.stamps = any(edge.stamped for _, edge in node.consumers)
         flow.any_order = bool(node.consumers) and all(_takes_any_order(*consumer) for consumer in node.consumers)
-        flow.clock = max((_verdict_on(*consumer) for consumer in node.consumers if consumer[1].provisional), default=Verdict.UNREAD)
+        verdicts = (_verdict_on(to, edge) for to, edge in node.consumers if edge.provisional and not to.takes_letters)
+        flow.clock = max(verdicts, default=Verdict.UNREAD)
         follows_clock = strict or flow.clock in (Verdict.REPLACED, Verdict.REQUESTED)
         flow.waits_for_data = not follows_clock and _uses_event_time(node) and _emits_provisional(node)
         for edge in node.inputs:

@@ -5,7 +5,6 @@ import static java.util.concurrent.TimeUnit.MINUTES;
 import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import io.holdfast.functions.Collector;
-import io.holdfast.functions.Configuration;
 import io.holdfast.functions.KeyedProcessFunction;
 import io.holdfast.time.EventTimeSessionWindows;
 import io.holdfast.time.TumblingEventTimeWindows;
