@@ -207,12 +207,5 @@ func (c *remoteFunction) Postpone(row int) error {
 // mayPostpone reports whether each row of the batch could wait.
 func (c *remoteFunction) mayPostpone() bool {
 	b := &c.batch
-	if c.op.Waiting == nil || b.Kind != Records || !b.Keyed || c.op.Runtime.StrictTime() {
-		return false
-	}
-	largest := 0
-	for i := range b.Rows {
-		largest = max(largest, rowBytes(&b.Rows[i]))
-	}
-	return c.op.Waiting.Fits(largest)
+	return c.op.Waiting != nil && b.Kind == Records && b.Keyed && !c.op.Runtime.StrictTime()
 }

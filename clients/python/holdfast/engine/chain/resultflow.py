@@ -149,7 +149,7 @@ def route(nodes: Sequence[Node], strict: bool) -> None:
         flow = node.flow
         flow.stamps = any(edge.stamped for _, edge in node.consumers)
         flow.any_order = bool(node.consumers) and all(_takes_any_order(*consumer) for consumer in node.consumers)
-        verdicts = (_verdict_on(to, edge) for to, edge in node.consumers if edge.provisional and not to.takes_letters)
+        verdicts = (_verdict_on(to, edge) for to, edge in node.consumers if edge.provisional)
         flow.clock = max(verdicts, default=Verdict.UNREAD)
         follows_clock = strict or flow.clock in (Verdict.REPLACED, Verdict.REQUESTED)
         flow.waits_for_data = not follows_clock and _uses_event_time(node) and _emits_provisional(node)
