@@ -67,9 +67,7 @@ func TestNotices_FinalWaits(t *testing.T) {
 	log := &listening{TB: t}
 	test := holdfasttest.New(log)
 	in := holdfasttest.NewInput[string](test)
-	counts := countsOf(seconds(in))
-	holdfasttest.NewOutput(test, counts)
-	finals(test, counts, plainly)
+	finals(test, countsOf(seconds(in)), plainly)
 	in.SendAt(1, "a")
 	test.Watermark(60_000)
 	log.expect("final() holds", 0)

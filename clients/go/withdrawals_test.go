@@ -31,6 +31,7 @@ func words(test *holdfasttest.Test, results *holdfast.DataStream[counted], uid s
 
 func finals[T any](test *holdfasttest.Test, results *holdfast.DataStream[T], text func(T) string) *holdfasttest.Output[string] {
 	texts := holdfast.Map(results, "texts", holdfast.MapFunc[T, string](func(v T) (string, error) { return text(v), nil }))
+	holdfasttest.NewOutput(test, texts) // it asks for revisions, so the clock closes windows
 	return holdfasttest.NewOutput(test, holdfast.Final(texts, "final"))
 }
 

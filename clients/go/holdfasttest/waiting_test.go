@@ -69,10 +69,12 @@ func TestTest_MovingATimerReleasesTheRecordsBehindIt(t *testing.T) {
 	out.Expect("beat 0", "beat 10", "beat 20")
 }
 
-func TestTest_ARecordThatStateWouldChangeDoesNotWait(t *testing.T) {
+func TestTest_ARecordThatStateWouldChangeFailsIfItMustWait(t *testing.T) {
 	test := holdfasttest.New(t)
+	test.Env.OnRecordError(holdfast.Skip())
 	in, out := silences(test)
 	in.SendAt(0, beat{Device: "a"})
 	in.SendAt(20, beat{Device: "a", note: " intact"})
-	out.Expect("beat 0", "beat 20 intact")
+	test.End()
+	out.Expect("beat 0", "silent 15")
 }

@@ -1,5 +1,6 @@
 """What cannot be taken back waits for the data (docs/internals/timing.md)."""
 
+import io
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -231,3 +232,25 @@ def test_time_waits_only_a_little_longer_than_the_longest_wait() -> None:
 def test_a_function_without_timers_sees_data_time_too() -> None:
     test = paused(lambda words: words.process(lambda _, ctx: [ctx.timer_service().current_watermark()]))
     assert test.output()[-1] == 0
+
+
+def test_print_marks_a_revision() -> None:
+    lines = io.StringIO()
+
+    def build(words: hf.DataStream) -> hf.DataStream:
+        counts(words).map(lambda row: row[2]).print(lines)
+        return words
+
+    paused(build)
+    assert lines.getvalue() == "1\n2 (revision)\n"
+
+
+@pytest.mark.parametrize("windows", [hf.SlidingProcessingTimeWindows.of(2000, 1000), hf.ProcessingTimeSessionWindows.with_gap(10)])
+def test_the_end_of_the_input_closes_windows_in_processing_time(windows: Any) -> None:
+    test = StreamTest(lambda words: words.key_by(str).window(windows).count(lambda key, _, count: count))
+    test.send("a", "a")
+    test._task.time.close_processing_windows()
+    test.pass_time(1)
+    assert test.output() == [2] * (1 + isinstance(windows, hf.SlidingProcessingTimeWindows))
+    test.pass_time(10_000)
+    assert test.output() == []

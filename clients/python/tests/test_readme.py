@@ -100,7 +100,7 @@ def test_examples_of_time():
     order, payment = {"type": "order", "text": "book", "ordered": 0}, {"type": "payment", "ordered": 0}
     for number, (function, reminder) in enumerate(((defined["watch"], "8 is not paid: book"), (defined["Watch"](), "8 is not paid"))):
         method = ("flat_map", "process")[number]
-        test = StreamTest(lambda events: getattr(events.final().key_by(lambda event: event["number"]), method)(function))  # noqa: B023
+        test = StreamTest(lambda events: getattr(events.key_by(lambda event: event["number"]), method)(function))  # noqa: B023
         test.send(order | {"number": 7}, order | {"number": 8}, payment | {"number": 7}, at=0)
         test.watermark(15 * 60_000 - 1)
         assert test.output() == []

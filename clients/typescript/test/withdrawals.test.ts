@@ -19,7 +19,12 @@ const sums = (rows: ReturnType<typeof counts>, windows: hf.Windows = { size: 60_
 /** Runs a stream into the sink "sink", and its final results into "once". */
 async function start(stream: hf.Stream<string>, options: Partial<hf.JobOptions> = {}, longestWait = 0) {
   stream.final({ longestWait }).toKafka({ ...kafka, uid: "once" })
-  const run = await TestRun.start(stream.withRevisions().toKafka(kafka).job({ name: "test", ...options }))
+  const run = await TestRun.start(
+    stream
+      .withRevisions()
+      .toKafka(kafka)
+      .job({ name: "test", ...options }),
+  )
   const values = (records: { value?: string }[]) => records.map(({ value }) => value)
   return {
     run,
