@@ -1,12 +1,12 @@
 """What cannot be taken back waits for the data (docs/internals/timing.md)."""
 
-import io
 from collections.abc import Callable, Iterator
 from typing import Any
 
 import pytest
 
 import holdfast as hf
+from holdfast.engine.transport.sinks import Lines
 from holdfast.testing import StreamTest
 
 SECONDS = hf.TumblingEventTimeWindows.of(1000)
@@ -235,22 +235,22 @@ def test_a_function_without_timers_sees_data_time_too() -> None:
 
 
 def test_print_marks_a_revision() -> None:
-    lines = io.StringIO()
-
     def build(words: hf.DataStream) -> hf.DataStream:
-        counts(words).map(lambda row: row[2]).print(lines)
+        counts(words).map(lambda row: row[2]).print()
         return words
 
-    paused(build)
-    assert lines.getvalue() == "1\n2 (revision)\n"
+    (lines,) = (output for output in paused(build)._task.outputs if isinstance(output, Lines))
+    assert lines.take() == ["1", "2 (revision)"]
 
 
-@pytest.mark.parametrize("windows", [hf.SlidingProcessingTimeWindows.of(2000, 1000), hf.ProcessingTimeSessionWindows.with_gap(10)])
-def test_the_end_of_the_input_closes_windows_in_processing_time(windows: Any) -> None:
+@pytest.mark.parametrize(("windows", "results"), [
+    (hf.SlidingProcessingTimeWindows.of(2000, 1000), [2, 2]), (hf.ProcessingTimeSessionWindows.with_gap(10), [2]),
+])
+def test_the_end_of_the_input_closes_windows_in_processing_time(windows: Any, results: list[int]) -> None:
     test = StreamTest(lambda words: words.key_by(str).window(windows).count(lambda key, _, count: count))
     test.send("a", "a")
     test._task.time.close_processing_windows()
     test.pass_time(1)
-    assert test.output() == [2] * (1 + isinstance(windows, hf.SlidingProcessingTimeWindows))
+    assert test.output() == results
     test.pass_time(10_000)
     assert test.output() == []

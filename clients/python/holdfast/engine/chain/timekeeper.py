@@ -112,7 +112,7 @@ class Timekeeper:
         """Emits the windows in processing time that are open at the end of the input (15.4)."""
         for operator, timers in self._timers_of(PROCESSING_TIME):
             if operator.flow.definition is not None and operator.flow.definition.windows.processing_time:
-                self._fire(operator, timers, END_OF_TIME - 1)
+                self._fire(operator, timers, END_OF_TIME)
                 self.tick()
 
     def ended_through(self) -> int | None:

@@ -223,7 +223,8 @@ class Timers:
         """Yields and removes, in order, the timers up to the given time, including timers that are set during the iteration.
         `on_page` is called with each page.
         """
-        after, more, by_clock = b"", self.next <= until, self.domain is TimeDomain.PROCESSING_TIME
+        after, more = b"", self.next <= until
+        by_clock = self.domain is TimeDomain.PROCESSING_TIME and until < END_OF_TIME
         if more:
             more = not (self._complete and self.table.copy.has_all_keys())
             self._enqueue_unstored(until, self.table.acknowledged if more else 0)
