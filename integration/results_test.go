@@ -120,7 +120,7 @@ func TestResults_APauseCostsNoRecord(t *testing.T) {
 	stop, _ := p.deploy(1, p.counts(seconds, 0))
 	p.expect("0:3")
 	p.send(1, 400)
-	p.expect("0:3", "0:4 (revision)")
+	p.expect("0:3", "0:4!")
 	p.totals("counts", "in 4 out 2 late 0 skipped 0 revised 1")
 	t.Log(stop())
 	p.deploy(2, p.counts(seconds, 0))
@@ -131,10 +131,10 @@ func TestResults_APauseCostsNoRecord(t *testing.T) {
 		return nil
 	})
 	p.send(0, 500)
-	p.expect("0:3", "0:4 (revision)", "0:5 (revision)")
+	p.expect("0:3", "0:4!", "0:5!")
 	p.send(0, 600_000)
 	p.send(1, 600_000)
-	p.expect("0:3", "0:4 (revision)", "0:5 (revision)", "600000:2")
+	p.expect("0:3", "0:4!", "0:5!", "600000:2")
 	p.send(0, 700)
 	notices := p.totals("counts", "in 8 out 4 late 1 skipped 0 revised 2")
 	if notices["revised"] == "" || notices["late"] == "" {
@@ -282,7 +282,7 @@ func TestResults_TheFirstRecordsOfAPartitionAreNotLate(t *testing.T) {
 	p.deploy(3, p.counts(seconds, 0))
 	p.expect("0:1")
 	p.send(1, 200, 1500)
-	p.expect("0:1", "0:2 (revision)")
+	p.expect("0:1", "0:2!")
 	p.c.WaitJob(p.job, "data time that the subtask without a partition does not hold", func(d *holdfastv1.JobDescription) error {
 		for _, s := range d.Subtasks {
 			at := s.Flow.GetWatermarkMs()
@@ -326,7 +326,7 @@ func TestResults_StrictTimeStartsAtDataTime(t *testing.T) {
 	})
 	p.generation(2)
 	p.send(0, 200, 600_000, 700_000)
-	p.expect("0:1", "0:2 (revision)", "600000:1")
+	p.expect("0:1", "0:2!", "600000:1")
 }
 
 func TestResults_StrictTimeWaitsForEverySplit(t *testing.T) {

@@ -93,11 +93,11 @@ func (p *timed) begin(savepoint string) (stop func()) {
 	return func() { cancel(); p.t.Log("stopped:", <-ended) }
 }
 
-// expect waits for lines, and for nothing else.
+// expect waits for lines, and for nothing else. "!" stands for the mark of a revision.
 func (p *timed) expect(want ...string) {
 	p.t.Helper()
 	p.c.Until(fmt.Sprintf("the lines %q", want), func() error {
-		got := p.out.all()
+		got := strings.Fields(strings.ReplaceAll(strings.Join(p.out.all(), " "), " (revision)", "!"))
 		if len(got) > len(want) || !strings.HasPrefix(strings.Join(want, " "), strings.Join(got, " ")) {
 			return harness.Stop("the lines are %q", got)
 		}
