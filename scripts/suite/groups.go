@@ -17,7 +17,7 @@ var (
 	soakNeeds = list("programs", "kafka", "postgres", "python")
 
 	unitPackages = list("clients/go/...", "clients/conformance", "clients/conformance/matrix", "cmd/...", "coordinator/...", "internal/...",
-		"keyedstate/...", "raftstore/...", "scripts/...", "stateserver/...")
+		"keyedstate/...", "proto/resultflow", "raftstore/...", "scripts/...", "stateserver/...")
 	// oracles are the parts of scenarios that have unit tests of their own.
 	oracles = list("integration/chaos", "integration/eventtime", "integration/history", "integration/nexmark/...",
 		"integration/generated/reference", "integration/e2e/connectors/ledger")
