@@ -3,6 +3,7 @@ package filesource
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"hash/crc32"
 	"io"
 	"maps"
@@ -60,6 +61,30 @@ func skipRead(r rows.Reader, id fileID, read digest) error {
 	return nil
 }
 
+// acceptTouched takes the new version of a file that release 0.6.0 has read for the old one, unless its size is known to differ. That
+// release has kept neither digests nor sizes, so the first listing supplies the sizes.
+func (r *reader) acceptTouched(found map[fileID]*file) {
+	var touched []string
+	for id, f := range found {
+		was := r.finished.byID[id]
+		if was.size != f.Size && (!r.finished.inherited[id] || was.size > 0 || was.read.isKnown()) {
+			continue
+		}
+		version := uint16(hash(f.Version))
+		if version != was.version {
+			touched = append(touched, f.url)
+		}
+		r.finished.set(id, finished{version: version, size: f.Size})
+	}
+	if len(r.finished.inherited) > 0 {
+		r.finished.inherited, r.finished.encoded = nil, nil
+	}
+	if len(touched) > 0 {
+		r.options.Notice("file-changed", fmt.Sprintf("%s has been touched or changed after an earlier release read it, and is not read again "+
+			"(such files: %d). Put new rows into a new file", slices.Min(touched), len(touched)))
+	}
+}
+
 // checkLastLine returns errOpenLine if the writer of the open file may have paused within a line.
 func (r *reader) checkLastLine(f *file) (err error) {
 	lines, ok := r.rows.(rows.LineReader)
@@ -85,7 +110,7 @@ func (r *reader) limitDigests(found map[fileID]*file, room int) {
 	}
 	for id, was := range r.finished.byID {
 		if found[id] == nil || found[id].losesDigest {
-			was.read = digest{}
+			was.read, was.size = digest{}, 0
 			r.finished.set(id, was)
 		}
 	}

@@ -109,6 +109,22 @@ func TestK15_AChangeOfAFileWithoutADigestIsAGap(t *testing.T) {
 	}
 }
 
+func TestK15_AFileThatRelease060HasReadMayBeTouched(t *testing.T) {
+	r := newRig(t)
+	r.replace("a", "1\n")
+	r.expect("", "1")
+	stored := r.options.State[0]
+	r.options.State = [][]byte{append([]byte{tagFinished}, stored[1+entryBytes:][:entryBytes]...)} // without the format's mark and the digest
+	for range 3 {                                                                                  // before the first listing, and after it
+		r.replace("a", "1\n")
+		r.expect("", "")
+	}
+	r.replace("a", "1\n2\n")
+	if got, err := r.attempt("", 10); got != "" || !errors.As(err, new(*source.OffsetOutOfRangeError)) {
+		t.Errorf("got %q and %v, want a gap", got, err)
+	}
+}
+
 func TestPoll_WaitsLongerForAnOpenLine(t *testing.T) {
 	r := newRig(t)
 	opened, err := r.source("", "source.settle-time", "1 s", "source.monitor-interval", "1 s").Open(t.Context(), r.options)

@@ -54,6 +54,7 @@ func (r *reader) list(ctx context.Context) error {
 		return err
 	}
 	remembered := r.forgetMissing(found, most-len(found))
+	r.acceptTouched(found)
 	r.enqueue(found)
 	r.limitDigests(found, (most-remembered)/2) // the other half of the spare room is left for cursors, and the state of other operators
 	if r.listings == 1 && r.bounded() && len(found) > len(r.queue) {
@@ -90,7 +91,8 @@ func (r *reader) forgetMissing(found map[fileID]*file, room int) int {
 		}
 		missing = append(missing, id)
 		if f.missingSince == 0 {
-			r.finished.set(id, finished{f.version, today, f.read})
+			f.missingSince = today
+			r.finished.set(id, f)
 		}
 	}
 	slices.SortFunc(missing, func(a, b fileID) int { return int(byID[b].missingSince) - int(byID[a].missingSince) })

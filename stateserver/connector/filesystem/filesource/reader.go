@@ -343,11 +343,14 @@ func (r *reader) leave(f *file, cause error) (err error) {
 		return err
 	}
 	r.logInferred(f)
-	if f.losesDigest || !errors.Is(cause, io.EOF) { // after a gap, a later version cannot be continued
-		c.Read = digest{}
+	done := finished{version: uint16(hash(f.Version))}
+	if !f.losesDigest && errors.Is(cause, io.EOF) { // after a gap, a later version cannot be continued
+		if done.read = c.Read; !c.Read.isKnown() { // release 0.6.0 has begun the file
+			done.size = f.Size
+		}
 	}
 	r.offsets[r.splitOf(f.id)] += max(f.Size-c.Bytes, 0)
-	r.finished.set(f.id, finished{version: uint16(hash(f.Version)), read: c.Read})
+	r.finished.set(f.id, done)
 	delete(r.changes, f.id)
 	delete(r.cursors, f.id)
 	return r.dequeue()

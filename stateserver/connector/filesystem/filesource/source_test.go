@@ -255,7 +255,7 @@ func TestList_RefusesMoreFilesThanItCanRemember(t *testing.T) {
 	}
 	r.remove("a")
 	r.expect("", "c")
-	if n := len(r.options.State[0]) / entryBytes; n != 2 {
+	if n := len(r.options.State[0])/entryBytes - 1; n != 2 { // one entry marks the format
 		t.Errorf("%d files are remembered, want 2", n)
 	}
 }

@@ -33,18 +33,23 @@ type finished struct {
 	// missingSince is the day on which the file disappeared from listings, in days since 1970, or 0.
 	missingSince uint16
 	read         digest
+	// `size` takes the place of the digest for a file that release 0.6.0 has read, and is otherwise 0.
+	size int64
 }
 
 // entryBytes is the stored size of the entry for a finished file, including the file's id.
 const entryBytes = 12
 
-// These marks take the place of missingSince in an entry that has the digest of the file before it, or a convention. Nodes of release
-// 0.6.0 take such an entry for a file that vanished long ago, and drop it.
-const digestMark, conventionMark = 0xffff, 0xfffe
+// These marks take the place of missingSince in an entry that has the digest or the size of the file before it, or a convention, or
+// that only says that the element is not from release 0.6.0. Nodes of that release take such an entry for a file that vanished long ago,
+// and drop it.
+const digestMark, conventionMark, sizeMark, formatMark = 0xffff, 0xfffe, 0xfffd, 0xfffc
 
 // finishedFiles holds the finished files of a reader.
 type finishedFiles struct {
 	byID map[fileID]finished
+	// `inherited` has the files that release 0.6.0 has read, until the first listing shows their sizes.
+	inherited map[fileID]bool
 	// `encoded` is nil if it must be rebuilt. Checkpoints share the slice's bytes, so the only change allowed is appending.
 	encoded []byte
 }
@@ -68,6 +73,9 @@ func (s *finishedFiles) forget(id fileID) {
 func (s *finishedFiles) encode() []byte {
 	if s.encoded == nil {
 		s.encoded = []byte{tagFinished}
+		if len(s.inherited) == 0 {
+			s.encoded = appendEntry(s.encoded, 0, finished{missingSince: formatMark})
+		}
 		for _, id := range slices.Sorted(maps.Keys(s.byID)) {
 			s.encoded = appendEntry(s.encoded, id, s.byID[id])
 		}
@@ -78,6 +86,9 @@ func (s *finishedFiles) encode() []byte {
 func appendEntry(dst []byte, id fileID, f finished) []byte {
 	dst = binary.BigEndian.AppendUint64(dst, uint64(id))
 	dst = binary.BigEndian.AppendUint16(binary.BigEndian.AppendUint16(dst, f.version), f.missingSince)
+	if f.size > 0 {
+		return appendEntry(dst, fileID(f.size), finished{missingSince: sizeMark})
+	}
 	if !f.read.isKnown() {
 		return dst
 	}
@@ -87,9 +98,17 @@ func appendEntry(dst []byte, id fileID, f finished) []byte {
 // restoreEntries keeps the entries of this reader's files, and the conventions of all readers.
 func (r *reader) restoreEntries(entries []byte) {
 	var id fileID
+	isInherited := true
 	for entry := range slices.Chunk(entries, entryBytes) {
 		key, short := binary.BigEndian.Uint64(entry), binary.BigEndian.Uint16(entry[8:])
 		switch day := binary.BigEndian.Uint16(entry[10:]); day {
+		case formatMark:
+			isInherited = false
+		case sizeMark:
+			if f, own := r.finished.byID[id]; own {
+				f.size = int64(key)
+				r.finished.set(id, f)
+			}
 		case conventionMark:
 			r.survey.conventions.Restore(key, rows.Facts(short))
 		case digestMark:
@@ -100,6 +119,9 @@ func (r *reader) restoreEntries(entries []byte) {
 		default:
 			if id = fileID(key); r.splitOf(id) >= 0 {
 				r.finished.set(id, finished{version: short, missingSince: day})
+				if isInherited {
+					r.finished.inherited[id] = true
+				}
 			}
 		}
 	}
@@ -118,6 +140,7 @@ func (r *reader) State() [][]byte {
 // `restore` picks the files of this reader's splits out of the state of all readers.
 func (r *reader) restore(elements [][]byte) error {
 	r.finished.byID, r.cursors = map[fileID]finished{}, map[fileID]*cursor{}
+	r.finished.inherited = map[fileID]bool{}
 	r.survey.conventions = new(rows.Conventions)
 	for _, e := range elements {
 		var c cursor
