@@ -108,3 +108,13 @@ func (m *Machine) writeDefaults(j jobState, edition string) {
 	}
 	m.touch(j)
 }
+
+// runningSink returns the specification of a sink with the defaults that depend on the age of its job.
+func runningSink(j jobState, s sinkState) *holdfastv1.SinkSpec {
+	k := migration.SinkOfJob(sinkSpec(j, s), j.Spec.Defaults)
+	if properties := migration.RunningSink(j.Spec, k.GetConnector(), k.GetProperties()); len(properties) > len(k.GetProperties()) {
+		k = proto.CloneOf(k)
+		k.Properties = properties
+	}
+	return k
+}

@@ -126,6 +126,28 @@ func TestMigration_KeepsWhatAJobDoes(t *testing.T) {
 	}
 }
 
+func TestMigration_OnlyAnOldVersionKeepsBase64(t *testing.T) {
+	migrated := feature.MigratedJobs.Version()
+	l, old := NewLog(t), submitRows("job", migrated-1)
+	old.GetSubmitJob().Spec.Defaults = migration.Release040
+	l.Must(SetVersion(migrated - 1))
+	l.Must(old)
+	expect := func(want string) {
+		t.Helper()
+		j := l.Named("job")
+		if got := l.M.publicationOf(j, j.Sinks[0]).Spec.Properties["text-as-bytes"]; got != want {
+			t.Errorf("got text-as-bytes=%q, want %q", got, want)
+		}
+	}
+	expect("base64")
+	l.Must(SetVersion(migrated))
+	expect("base64")
+	l = NewLog(t)
+	l.Must(SetVersion(migrated))
+	l.Must(submitRows("job", migrated))
+	expect("")
+}
+
 func TestMigration_NoEditionIsWrittenAfterIt(t *testing.T) {
 	l := NewLog(t)
 	l.Must(SetVersion(feature.MigratedJobs.Version()))

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/holdfast-io/holdfast/internal/migration"
 	"github.com/holdfast-io/holdfast/internal/shell"
 	internalv1 "github.com/holdfast-io/holdfast/proto/holdfast/internalv1"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
@@ -156,7 +155,7 @@ func (view *View) OtherPublications(jobID, sinkID string) (out []Publication) {
 
 func (view *View) publicationOf(j jobState, s sinkState) Publication {
 	p := Publication{
-		JobID: j.JobId, SinkID: s.Id, Token: s.Token, NodeID: s.NodeId, Spec: migration.SinkOfJob(sinkSpec(j, s), j.Spec.Defaults), Opened: s.Opened, Published: s.Published,
+		JobID: j.JobId, SinkID: s.Id, Token: s.Token, NodeID: s.NodeId, Spec: runningSink(j, s), Opened: s.Opened, Published: s.Published,
 		OpenedUnknown: s.OpenedUnknown, PublishedHash: s.PublishedSequenceSha256,
 		Newest: newestUnit(s), Border: s.Border, Close: s.Close, BaseURL: baseURL(j, s), Problem: s.Problem, MarkerTopics: s.MarkerTopics,
 		JobName: j.Spec.Name, OperatorUID: s.OperatorUid, Operators: j.Spec.Operators, OnError: j.Spec.RecordErrorAction, Finished: ranOut(j),

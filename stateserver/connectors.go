@@ -6,6 +6,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/coordinator"
 	"github.com/holdfast-io/holdfast/coordinator/jobspec"
+	"github.com/holdfast-io/holdfast/internal/migration"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/raftstore/keyed"
 	"github.com/holdfast-io/holdfast/stateserver/access"
@@ -52,6 +53,18 @@ func (s *Server) Source(ctx context.Context, job string, spec connector.Spec) (s
 func (s *Server) specOf(jobID string) (spec *holdfastv1.JobSpec) {
 	s.node.Read(func(view *coordinator.View, _ *keyed.Store) { spec = view.Describe(jobID).GetSpec() })
 	return spec
+}
+
+// RunningSink returns the properties of a sink that subtasks write themselves, with the defaults of the job's version if that runs.
+func (s *Server) RunningSink(job, release string, sink connector.Spec) map[string]string {
+	var spec *holdfastv1.JobSpec
+	s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
+		id, _ := view.JobID(job) // an unknown job has no record
+		if j := view.JobRecord(id); j.GetRelease() == release && !coordinator.Ended(j.GetStatus()) {
+			spec = j.GetSpec()
+		}
+	})
+	return migration.RunningSink(spec, sink.Connector, sink.Properties)
 }
 
 // joinsOf returns the part of a source in the table joins of its job.

@@ -127,7 +127,7 @@ func (r registry) protobuf(t *testing.T) {
 	r.register(t, "line", "PROTOBUF", `syntax = "proto3"; package shop; message Line { int32 count = 1; }`)
 	r.register(t, "proto-value", "PROTOBUF", `syntax = "proto3"; package shop; import "line.proto"; import "google/protobuf/timestamp.proto";
 		message Order { Line line = 1; google.protobuf.Timestamp at = 2; map<string, bytes> parts = 3; }`, reference{"line.proto", "line", 1})
-	r.expectRoundTrip(t, "proto", []string{`{"line":{"count":2},"at":"2026-03-29T01:30:00Z","parts":{"a":"aGk="}}`})
+	r.expectRoundTrip(t, "proto", []string{`{"line":{"count":2},"at":"2026-03-29T01:30:00Z","parts":{"a":"aGk="}}`}, "text-as-bytes", "base64")
 }
 
 func (r registry) jsonSchema(t *testing.T) {

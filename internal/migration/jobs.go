@@ -32,11 +32,8 @@ func Job(stored *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 			}
 		}
 	}
-	if spec.GetDefaults() == Release030 {
-		spec.MigratedFrom = Release030
-	}
 	if spec != nil {
-		spec.Defaults = ""
+		spec.MigratedFrom, spec.Defaults = cmp.Or(spec.Defaults, spec.MigratedFrom), ""
 	}
 	return spec
 }
@@ -84,7 +81,10 @@ func Snapshot(m *holdfastv1.CheckpointMetadata) {
 			o.Operator = spec.Operators[i]
 		}
 	}
-	m.Defaults = spec.MigratedFrom
+	m.Defaults = ""
+	if spec.MigratedFrom == Release030 {
+		m.Defaults = Release030
+	}
 }
 
 // Written returns the properties that [Job] has written into an operator, which may be nil.

@@ -24,7 +24,9 @@ func filesJob(ofJob, ofConnectors string) *holdfastv1.JobSpec {
 }
 
 func TestJob_OfTodaysEditionsIsWhatItsProgramSubmits(t *testing.T) {
-	if got, want := Job(filesJob(Release040, Release030)), filesJob("", ""); !proto.Equal(got, want) {
+	want := filesJob("", "")
+	want.MigratedFrom = Release040
+	if got := Job(filesJob(Release040, Release030)); !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

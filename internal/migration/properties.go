@@ -11,6 +11,7 @@ import (
 const (
 	partitionValues = "sink.partition.values"
 	partitioner     = "partitioner"
+	textAsBytes     = "text-as-bytes"
 )
 
 // former is a default of release 0.2.0 that release 0.3.0 changed. An empty format stands for all formats.
@@ -62,6 +63,18 @@ func expand(formers []former, connector string, properties map[string]string) ma
 	if edition == Release020 || edition == Release030 {
 		delete(out, Property)
 	}
+	return out
+}
+
+// RunningSink returns the properties with which a sink of a stored job runs. A version that release 0.6.0 or an earlier one has stored
+// keeps reading text for a column of bytes as base64. The job may be nil, and the given map is not changed.
+func RunningSink(job *holdfastv1.JobSpec, connector string, properties map[string]string) map[string]string {
+	hasColumns := connector == "postgres" || properties["format"] != "" && properties["format"] != "text"
+	if job.GetDefaults()+job.GetMigratedFrom() == "" || !hasColumns {
+		return properties
+	}
+	out := map[string]string{textAsBytes: "base64"}
+	maps.Copy(out, properties)
 	return out
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/holdfast-io/holdfast/internal/budget"
 	"github.com/holdfast-io/holdfast/raftstore"
 	"github.com/holdfast-io/holdfast/stateserver"
+	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/program"
 	"github.com/holdfast-io/holdfast/stateserver/runner"
 	"github.com/holdfast-io/holdfast/stateserver/sqljob"
@@ -149,6 +150,9 @@ func start(ctx context.Context, cfg Config, clients []net.Listener, web *webPort
 		Simple: runner.New(runner.Config{
 			Node: func() runner.Node { return d.server }, Memory: memory, HeartbeatInterval: cfg.HeartbeatInterval, SessionTimeout: cfg.SessionTimeout, Logger: cfg.Logger,
 			FailoverTimeout: func(job string) time.Duration { return d.server.FailoverTimeout(job, false) },
+			RunningSink: func(job, release string, sink connector.Spec) map[string]string {
+				return d.server.RunningSink(job, release, sink)
+			},
 		}),
 	})
 	if err != nil {

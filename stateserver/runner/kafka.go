@@ -70,6 +70,9 @@ func (b *planner) kafkaSink(k *simplev1.KafkaSink) (sink.Sink, connector.Encode,
 	session := b.session
 	node := session.cfg.Node()
 	spec := connector.Spec{Connector: kafkaConnector, Topics: topics, Properties: k.GetProperties()}
+	if running := session.cfg.RunningSink; running != nil {
+		spec.Properties = running(b.job, b.plan.GetRelease(), spec)
+	}
 	to, encode, err := node.Connectors().OpenDirect(session.working, spec, connector.DirectOptions{
 		Guarantee: guarantee,
 		Log:       session.log,

@@ -53,6 +53,8 @@ type Config struct {
 	HeartbeatInterval, SessionTimeout time.Duration
 	// FailoverTimeout returns how long a program of the named job should wait for a message, or 0 for the session timeout. It may be nil.
 	FailoverTimeout func(job string) time.Duration
+	// RunningSink returns the properties with which a sink runs in the named job's version of the given release. It may be nil.
+	RunningSink func(job, release string, sink connector.Spec) map[string]string
 	// Logger is the node's logger. Messages about a job go to the job's program instead.
 	Logger *slog.Logger
 }

@@ -16,7 +16,7 @@ func TestPublic_Avro(t *testing.T) {
 		t.Run(filepath.Base(path), func(t *testing.T) {
 			r, lines := registrytest.Start(t), rowstest.Python(t, "testdata/container.py", path)
 			r.Register("t-value", "AVRO", lines[0])
-			d, e := decoder(t, r), encoder(t, r)
+			d, e := decoder(t, r), encoder(t, r, "text-as-bytes=base64")
 			for i := 1; i < len(lines); i += 2 {
 				row := decode(t, d, "0000000001"+lines[i][1:])
 				rowstest.Equal(t, "decoded, and again", []string{row, decode(t, d, encode(e, row))}, []string{lines[i+1], row})

@@ -1398,7 +1398,7 @@ type JobSpec struct {
 	MaxIdleLagMs uint64 `protobuf:"varint,8,opt,name=max_idle_lag_ms,json=maxIdleLagMs,proto3" json:"max_idle_lag_ms,omitempty"`
 	// Up to cluster version 14, the release whose behaviour the job had. A submission may name 0.4.0, which has no effect.
 	Defaults string `protobuf:"bytes,9,opt,name=defaults,proto3" json:"defaults,omitempty"`
-	// Set to 0.3.0 by the cluster if the job had the behaviour of that release until cluster version 15.
+	// Set by the cluster to the release whose behaviour the job had until cluster version 15.
 	MigratedFrom  string `protobuf:"bytes,10,opt,name=migrated_from,json=migratedFrom,proto3" json:"migrated_from,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
