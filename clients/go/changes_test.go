@@ -48,6 +48,18 @@ func TestFilter_KeepsTheMatchingRowsOfChanges(t *testing.T) {
 		"of updates that change something": {func(s stream) stream {
 			return keep(s, func(c taskChange) bool { return c.Before == nil || *c.Before != *c.After })
 		}, "[c u u d u]"},
+		"with a guard": {func(s stream) stream {
+			return keep(s, func(c taskChange) bool { return c.After != nil && *c.After })
+		}, "[u d u d]"},
+		"that accepts deletes": {func(s stream) stream {
+			return keep(s, func(c taskChange) bool { return c.After == nil || *c.After })
+		}, "[u d u d]"},
+		"without deletes": {func(s stream) stream { return keep(s, func(c taskChange) bool { return c.Op != "d" }) }, "[c u u u u]"},
+		"of inserts":      {func(s stream) stream { return keep(s, func(c taskChange) bool { return c.Op == "c" }) }, "[c]"},
+		"before a function": {func(s stream) stream {
+			versions := keep(s, func(c taskChange) bool { return c.After != nil })
+			return holdfast.Map(versions, "same", holdfast.MapOf(func(c taskChange) (taskChange, error) { return c, nil }))
+		}, "[c u u u u]"},
 		"of events": {func(s stream) stream {
 			return keep(holdfast.AsEvents(s, "events"), func(c taskChange) bool { return c.Op == "c" })
 		}, "[c]"},

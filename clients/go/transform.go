@@ -34,22 +34,26 @@ func mapping[IN, OUT any](fn MapFunction[IN, OUT], out chain.Emitter[OUT], here 
 
 // Filter keeps the values for which fn returns true. See [Map] for how functions are run.
 //
-// Of a stream of [Change] values, Filter keeps the matching rows. Deletes pass without a call. If fn rejects an update, and also rejects
-// the new row as an insert, the update becomes a delete. That does not hold after [AsEvents], or if fn has keyed state.
+// Of a stream of [Change] values, a function that looks into After selects rows: a row that is deleted or stops matching is deleted
+// downstream. Such a function needs no test for a nil After. To find out what fn does, Filter also calls it with changes that it makes
+// up, and fails the record if that stays unclear. After [AsEvents], or if fn has keyed state, Filter only drops values.
 func Filter[T any](s Stream[T], uid string, fn FilterFunction[T]) *DataStream[T] {
-	ofRows := false
+	var ofRows, isApplied bool
+	change, isChange := any(new(T)).(rowChange)
 	kept := chain.Transform(functionInput(s.input(), uid), uid, "Filter", fn, func(fn FilterFunction[T], out chain.Emitter[T], here chain.Place) func(T) error {
 		if ofRows {
-			return filteringRows(fn, out, here)
+			if filter, ok := change.rowFilter(fn, isApplied).(func(T) (T, bool, error)); ok { // T may only embed a Change
+				return filteringRows(filter, out, here)
+			}
 		}
 		return filtering(fn, out, here)
 	})
 	kept.Node.Single = true
-	if _, isChange := any(new(T)).(rowChange); isChange && !kept.Node.TakesEvents() && kept.Node.Plan != nil {
+	if isChange && !kept.Node.TakesEvents() && kept.Node.Plan != nil {
 		plan := kept.Node.Plan
 		kept.Node.Plan = func(op *chain.Operator) error {
 			err := plan(op)
-			ofRows = len(op.States) == 0
+			ofRows, isApplied = len(op.States) == 0, kept.Graph.IsApplied(kept.Node)
 			return err
 		}
 	}

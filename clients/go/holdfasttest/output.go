@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
+	"github.com/holdfast-io/holdfast/internal/engine/chain"
 )
 
 // Output collects the values of a stream for a test to check.
@@ -30,7 +31,7 @@ func NewOutput[T any](test *Test, s holdfast.Stream[T]) *Output[T] {
 	if plain, ok := s.(*holdfast.DataStream[T]); ok {
 		s = holdfast.WithRevisions(plain)
 	}
-	holdfast.Map(s, fmt.Sprintf("holdfasttest-output-%d", test.taps), &tap[T]{out: out})
+	holdfast.Map(s, fmt.Sprint(chain.TestOutput, test.taps), &tap[T]{out: out})
 	return out
 }
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dataclasses
 from collections.abc import Callable
+from contextlib import suppress
 from datetime import datetime
 from typing import Any, Generic, TypeAlias, TypeVar
 
@@ -44,15 +45,61 @@ class Delete:
     key: Any
 
 
-def filtered(matches: Callable[[Any], Any], change: Any) -> Any:
-    """Returns the change that keeps only the matching rows downstream, or None."""
+class _Probe:
+    """Stands in for a row, and notes whether a function looks into it. A test for None or for truth does not count."""
+
+    __slots__ = ("looks",)
+
+    def __init__(self, looks: list[bool]) -> None:
+        _LOOKS.__set__(self, looks)
+
+    def __bool__(self) -> bool:
+        return True
+
+    def _look(self, *_: Any) -> Any:
+        _LOOKS.__get__(self).append(True)
+        raise LookupError("the row is only a probe")
+
+    def __eq__(self, other: Any) -> Any:
+        return other is not None and _Probe._look(self)
+
+    __getattribute__ = __getitem__ = __iter__ = __len__ = __hash__ = _look
+
+
+_LOOKS = vars(_Probe)["looks"]
+
+
+def _reads_rows(matches: Callable[[Any], Any], change: Change[Any]) -> bool:
+    """Reports whether a function looks into the new row of both an insert and an update."""
+    for op in "cu":
+        looks: list[bool] = []
+        with suppress(Exception):
+            matches(Change(op, change.key, None, _Probe(looks), change.time))
+        if not looks:
+            return False
+    return True
+
+
+def _rejects(matches: Callable[[Any], Any], delete: Change[Any]) -> bool:
+    with suppress(Exception):  # a function that expects a row has no opinion
+        return not matches(delete)
+    return False
+
+
+def filtered(matches: Callable[[Any], Any], is_applied: bool, change: Any) -> Any:
+    """Returns what a filter emits for a value, or None. `is_applied` says whether a consumer takes the changes as such. The rules
+    are in docs/reference/postgres.md."""
     if type(change) is not Change or change.op not in ("u", "d") or "_table" in (change.key or ()):
         return change if matches(change) else None
-    if change.op == "d" or matches(change):
+    if change.op == "u" and matches(change):
         return change
-    if matches(dataclasses.replace(change, op="c", before=None)):  # the function has rejected the event, and not its row
-        return None
-    return dataclasses.replace(change, op="d", before=change.after if change.before is None else change.before, after=None)
+    if not _reads_rows(matches, change):
+        return change if change.op == "d" and matches(change) else None
+    if change.op == "u":
+        if matches(dataclasses.replace(change, op="c", before=None)):  # the function has rejected the event, and not its row
+            return None
+        change = dataclasses.replace(change, op="d", before=change.after if change.before is None else change.before, after=None)
+    return change if is_applied or not _rejects(matches, change) else None
 
 
 def changed_type(type_: Any) -> Any:

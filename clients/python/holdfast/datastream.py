@@ -176,9 +176,9 @@ class DataStream:
     def filter(self, function: Any, uid: str = "") -> DataStream:
         """Keeps the values for which a FilterFunction or a function returns true.
 
-        Of a stream of Change, the filter keeps the matching rows. Deletes pass without a call. If the function rejects an update,
-        and also rejects the new row as an insert, the update becomes a delete. That does not hold after `as_events`, or if the
-        function has keyed state."""
+        Of a stream of Change, a function that looks into `after` selects rows: a row that is deleted or stops matching is deleted
+        downstream. To find that out, the filter also calls the function with changes that it makes up. Any other function selects
+        events, as does every function after `as_events` or with keyed state."""
         return self._passed_on("Filter", function, uid)._of_kind(job.FUNCTION_KIND_FILTER)
 
     def as_events(self, uid: str = "") -> DataStream:
@@ -749,6 +749,7 @@ def operate(env: Graph, kind: str, function: Any, uid: str, inputs: list[Input])
     def build(task: Task, given: Input, behind: Stage | None) -> Any:
         operator, opened = task.operator(node.uid, node.keyed(), function, node.key_class(), node.flow)
         operator.filters_rows = kind == "Filter" and not operator.states and not node.takes_events()
+        operator.is_applied = operator.filters_rows and node.is_applied()
         has_effects = operator.keyed or operator.operator_states or given.argument or hasattr(opened, "snapshot_state")
         if not operator.states and not given.argument and given.selector is arrived and is_async(method(kind, opened)):
             has_effects = kind == "Process"  # a process function may ask for the key

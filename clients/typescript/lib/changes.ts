@@ -51,13 +51,43 @@ export function replacesRow(value: unknown): value is Change<unknown> {
   return "before" in change && "after" in change && "key" in change && !(change.key && "_table" in Object(change.key))
 }
 
-/** Returns an update as the insert of its new row. */
-export const asInsert = <C extends Change<unknown>>(update: C): C => ({ ...update, op: "c", before: null })
+/** Reports whether a function looks into the new row of both an insert and an update. A test for null does not count. */
+async function readsRows<C extends Change<unknown>>(matches: (change: C) => unknown, change: C): Promise<boolean> {
+  for (const op of ["c", "u"]) {
+    let looked = false
+    const look = () => {
+      looked = true
+      throw new Error("the row is only a probe")
+    }
+    const get = (_: object, name: PropertyKey) => (name === "then" ? undefined : look()) // a result is awaited
+    const after = new Proxy({}, { get, has: look, ownKeys: look, getOwnPropertyDescriptor: look, getPrototypeOf: look })
+    await answerOf(matches, { ...change, op, before: null, after })
+    if (!looked) return false
+  }
+  return true
+}
 
-/** Returns the delete of an update's row. */
-export const asDelete = <C extends Change<unknown>>(update: C): C => ({
-  ...update,
-  op: "d",
-  before: update.before ?? update.after,
-  after: null,
-})
+/** Returns whether a function accepts a change, or undefined if it throws. */
+async function answerOf<C>(matches: (change: C) => unknown, change: C): Promise<boolean | undefined> {
+  try {
+    return !!(await matches(change))
+  } catch {
+    return undefined
+  }
+}
+
+/**
+ * Returns what a filter emits for a delete, or for an update that its function has rejected. `isApplied` says whether a consumer
+ * takes the changes as such. The rules are in docs/reference/postgres.md.
+ */
+export async function deleteFor<C extends Change<unknown>>(
+  matches: (change: C) => unknown,
+  isApplied: boolean,
+  change: C,
+): Promise<C | undefined> {
+  const isDelete = change.op === "d"
+  if (!(await readsRows(matches, change))) return isDelete && (await matches(change)) ? change : undefined
+  if (!isDelete && (await matches({ ...change, op: "c", before: null }))) return undefined // it rejects the event, not the row
+  const deletion: C = { ...change, op: "d", before: change.before ?? change.after, after: null }
+  return isApplied || (await answerOf(matches, deletion)) !== false ? deletion : undefined
+}

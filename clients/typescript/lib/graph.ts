@@ -7,7 +7,9 @@ import type { OperatorOptions, RecordErrorAction } from "./options.js"
 import { recordErrors } from "./policyspec.js"
 import { uidsOf } from "./uids.js"
 
-export type Edge = Partial<Input> & { from: Vertex; keySchema?: string }
+export type Edge = Partial<Input> & { from: Vertex; keySchema?: string; tap?: Origin }
+/** What the checks of changes need to know of a tap. */
+type Origin = Pick<Tap<unknown>, "functions" | "before">
 export type Next<T> = (value: T, at: Instance) => Pending
 
 let vertices = 0
@@ -58,6 +60,8 @@ export class Tap<T> {
   repeats = false
   /** The kinds of the program's functions that the values have passed in this step, in order. */
   functions: FunctionKind[] = []
+  /** The tap from which the last of those functions gets its values. */
+  before?: Origin
   /** Whether the consumers of the values want each version of a provisional result. */
   revisions = false
 
@@ -195,13 +199,29 @@ export function areEvents({ step, edges }: Vertex, functions: FunctionKind[] = [
  * keyed input of a query. Only functions without keys may be in between.
  */
 export function feedsRows(from: Vertex): boolean {
-  const keeps = (to: Vertex, edge: Edge) => {
-    const { join, connectorSink, builtIn } = to.step
-    if (join) return edge.argument === 1 && (join.kind === JoinKind.TABLE || join.kind === JoinKind.TABLE_AS_OF)
-    return !!(connectorSink ?? builtIn)?.properties?.key || (!!to.step.function && !edge.keyType && feedsRows(to))
-  }
+  const keeps = (to: Vertex, edge: Edge) => keepsRows(to, edge) || (!!to.step.function && !edge.keyType && feedsRows(to))
   const carriesRows = (edge: Edge) => edge.from === from && !edge.functions?.includes(FunctionKind.EVENTS)
   return from.neighbours.some((to) => to.edges.some((edge) => carriesRows(edge) && keeps(to, edge)))
+}
+
+function keepsRows({ step: { join, connectorSink, builtIn } }: Vertex, edge: Edge): boolean {
+  if (join) return edge.argument === 1 && (join.kind === JoinKind.TABLE || join.kind === JoinKind.TABLE_AS_OF)
+  return !!(connectorSink ?? builtIn)?.properties?.key
+}
+
+/**
+ * Reports whether the changes of a step, or of one of its taps, reach a consumer that keeps rows by key, or any sink or query as
+ * they are.
+ */
+export function isApplied(from: Vertex, tap?: Origin, converted = false): boolean {
+  const follows = (other?: Origin): boolean => other === tap || (!!other && follows(other.before))
+  const applies = (to: Vertex, edge: Edge) => {
+    const kinds = edge.functions?.slice(tap?.functions.length) ?? []
+    if (edge.from !== from || !follows(edge.tap) || kinds.includes(FunctionKind.EVENTS)) return false
+    const other = converted || (to.step.name === "Sink: Print" ? kinds.slice(0, -1) : kinds).includes(FunctionKind.MAP)
+    return keepsRows(to, edge) || (!other && !(to.step.function && to.outputs)) || isApplied(to, undefined, other)
+  }
+  return from.neighbours.some((to) => to.edges.some((edge) => applies(to, edge)))
 }
 
 /** Returns the vertices that are connected to any of the given ones, in the order in which they were made. */

@@ -2,7 +2,7 @@ import { inspect } from "node:util"
 import { accumulating, canAccumulate } from "./accumulators.js"
 import { type AsyncFunction, type AsyncOptions, asyncStep } from "./asynccalls.js"
 import { type BuiltInCall, type Ranked, ranked, type SortOrder, sortField } from "./builtins.js"
-import { asDelete, asInsert, type Change, type Changed, changedRows, replacesRow } from "./changes.js"
+import { type Change, type Changed, changedRows, deleteFor, replacesRow } from "./changes.js"
 import { duration, float64, integer, refuse, string, structured } from "./codecs.js"
 import { type Codec, decode, type Encoded, pack, toBuffer, unpack } from "./columns.js"
 import { type Committed, committedWork } from "./committed.js"
@@ -10,7 +10,7 @@ import { type ConnectorSinkOptions, connectorRecord, connectorSink } from "./con
 import { fileSink } from "./files.js"
 import { interval, propertiesOf, type SinkFormat } from "./formats.js"
 import { Aggregate as Builtin, type DeepPartial, FunctionKind, Partitioning, type Step } from "./generated/simple.js"
-import { after, areEvents, behind, type Edge, each, placed, Tap, Vertex } from "./graph.js"
+import { after, areEvents, behind, type Edge, each, isApplied, placed, Tap, Vertex } from "./graph.js"
 import type { Instance, Pending, SideOutput, Work } from "./instance.js"
 import { Sink } from "./job.js"
 import { fill, type KafkaRecord, kafkaSink } from "./kafka.js"
@@ -171,7 +171,8 @@ export class Flow<K, T> {
         return after(complete?.(row, mayChange ? tap.own(value, at) : value, at), () => void at.reply.put(output, row))
       })
       const { vertex: from, functions, revisions } = tap
-      return { from, output, partitioning, keyType: keyTypeOf(key), keySchema: schemaOfKeys(key), argument, functions, revisions }
+      const keys = { keyType: keyTypeOf(key), keySchema: schemaOfKeys(key) }
+      return { from, tap, output, partitioning, ...keys, argument, functions, revisions }
     })
   }
 }
@@ -194,19 +195,20 @@ export class Stream<T> extends Flow<undefined, T> {
   }
 
   /**
-   * Keeps the values for which `f` returns true. Of a stream of changes, it keeps the matching rows. Deletes pass without a call.
-   * If `f` rejects an update, and also rejects the new row as an insert, the update becomes a delete. That does not hold after
-   * {@link asEvents}.
+   * Keeps the values for which `f` returns true. Of a stream of changes, an `f` that looks into `after` selects rows: a row that is
+   * deleted or stops matching is deleted downstream. To find that out, the filter also calls `f` with changes that it makes up. Any
+   * other `f` selects events, as does every `f` after {@link asEvents}.
    */
   filter<S extends T>(f: (value: T) => value is S, options?: FunctionOptions): Stream<S>
   filter(f: (value: T) => unknown, options?: FunctionOptions): Stream<T>
   filter(f: (value: T) => unknown, options: FunctionOptions = {}): Stream<T> {
     const mayBeChanges = !!changedRows(this.codec) || this.codec.type === anything.type
     const ofRows = mayBeChanges && !this.taps.every((tap) => areEvents(tap.vertex, tap.functions))
+    let applied: boolean | undefined
     const passRow = (change: T & Change<unknown>, at: Instance, next: Tap<T>): Pending => {
-      if (change.op === "d") return next.put(change, at)
-      const rejected = () => after(f(asInsert(change)), (belongs) => (belongs ? undefined : next.put(asDelete(change), at)))
-      return after(f(change), (keep) => (keep ? next.put(change, at) : rejected()))
+      applied ??= isApplied(next.vertex, next)
+      const remove = () => after(deleteFor(f, !!applied, change), (deletion) => deletion && next.put(deletion, at))
+      return change.op === "d" ? remove() : after(f(change), (keep) => (keep ? next.put(change, at) : remove()))
     }
     const kept = this.#then<T>(
       FunctionKind.FILTER,
@@ -437,6 +439,7 @@ export class Stream<T> extends Flow<undefined, T> {
       next.emitter = tap.vertex.joined.push(options.name ?? "function")
       next.functions = [...tap.functions, kind]
       next.revisions = tap.revisions
+      next.before = tap
       tap.add((value, at) => {
         at.running[0] = next.emitter
         return f(tap.own(value, at), at, next)

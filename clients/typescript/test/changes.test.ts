@@ -9,21 +9,36 @@ const Task = hf.row({ id: hf.integer, open: hf.boolean })
 const tasks = () => hf.fromKafka({ ...kafka, format: hf.changesOf(Task) })
 const change = (op: string, open?: boolean) => ({ value: JSON.stringify({ op, key: { id: 1 }, after: { id: 1, open } }) })
 
-async function opsOf(changes: ReturnType<typeof tasks>): Promise<string> {
-  const ops = changes.rebalance().map(({ op }) => op)
-  const run = await TestRun.start(ops.toKafka(kafka).job({ name: "test" }))
+async function opsOf(changes: ReturnType<typeof tasks>, converted = false): Promise<string> {
+  const spread = changes.rebalance().filter(() => true)
+  const sink = converted ? spread.map(({ op }) => ({ op })).toKafka(kafka) : spread.toKafka(kafka)
+  const run = await TestRun.start(sink.job({ name: "test" }))
   await run.send([change("c", false), change("u", true), change("u", false), change("d")])
   return run
     .written()
-    .map(({ value }) => String(value))
+    .map(({ value }) => JSON.parse(String(value)).op)
     .join("")
 }
 
 test("a filter keeps the matching rows of changes, unless they are events", async () => {
   assert.equal(await opsOf(tasks().filter(({ after }) => after?.open)), "udd")
   assert.equal(await opsOf(tasks().filter(async ({ after }) => after?.open)), "udd")
+  assert.equal(await opsOf(tasks().filter(({ after }) => !after || after.open)), "udd")
   const events = tasks().asEvents().rebalance()
   assert.equal(await opsOf(events.filter(({ after }) => after?.open)), "u")
+})
+
+test("a filter that does not look into rows selects events", async () => {
+  assert.equal(await opsOf(tasks().filter(({ op }) => op !== "d")), "cuu")
+  assert.equal(await opsOf(tasks().filter(({ after }) => after)), "cuu")
+  assert.equal(await opsOf(tasks().filter(({ op }) => op === "d")), "d")
+  assert.equal(await opsOf(tasks().filter(({ after }) => after === null)), "d")
+})
+
+test("a filter keeps deletes from a function if it rejects them, and nothing applies them", async () => {
+  const [guarded, open] = [tasks().filter(({ after }) => after?.open), tasks().filter(({ after }) => !after || after.open)]
+  assert.equal(await opsOf(guarded, true), "u")
+  assert.equal(await opsOf(open, true), "udd")
 })
 
 const table = { url: "postgres://app@db.invalid/shop", table: "tasks" }

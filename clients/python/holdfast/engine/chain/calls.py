@@ -67,7 +67,7 @@ def each(
     def filter_(value: Any) -> None:
         try:
             if type(value) is Change and operator.filters_rows:
-                kept = value = filtered(call, value)
+                kept = value = filtered(call, operator.is_applied, value)
             else:
                 kept = call(value)
             if kept:
@@ -181,7 +181,7 @@ def columns(kind: str, operator: Operator, function: Any, out: Columns, sides: d
 
     def filter_(values: list[Any], records: Sequence[int]) -> None:
         if values and type(values[0]) is Change and operator.filters_rows:
-            values, _, records = task.for_each(partial(filtered, matches()), values, records, operator.uid)
+            values, _, records = task.for_each(partial(filtered, matches(), operator.is_applied), values, records, operator.uid)
             wanted = [value is not None for value in values]
         else:
             wanted, values, records = call(values, records)

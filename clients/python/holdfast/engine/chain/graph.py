@@ -130,6 +130,18 @@ class Node:
         keyed input of a query. Only functions without keys may be in between."""
         return any(given.table or node._keeps_rows() for node, given in self.consumers)
 
+    def is_applied(self, converted: bool = False) -> bool:
+        """Reports whether the operator's changes reach a consumer that keeps rows by key, or any sink or query as they are."""
+        for node, given in self.consumers:
+            if node.sink is not None or node.function is None or not node.consumers and not node.functions:
+                reached = not converted or node._keeps_rows()
+            else:
+                converts = job.FUNCTION_KIND_MAP in node.functions
+                reached = given.table or not node.is_events() and node.is_applied(converted or converts)
+            if reached:
+                return True
+        return False
+
     def _keeps_rows(self) -> bool:
         if self.sink is not None:
             return self.flow.takes_withdrawals

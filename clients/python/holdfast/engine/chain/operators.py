@@ -54,6 +54,7 @@ class Operator:
         self.key: Any = None  # the key of the current record, in the working copy's form
         self.keyless = False  # the current value has no key, although another input is keyed
         self.filters_rows = False  # it is a filter that turns the updates of rejected rows into deletes
+        self.is_applied = False  # a consumer takes the changes of that filter as such
         self.tables: list[Table] = []
         self.kept: dict[str, Any] = {}  # the keyed states, by their names
         self.time: OperatorTime = OperatorTime(self, task) if task else cast(OperatorTime, NoTime())

@@ -56,9 +56,9 @@ public class DataStream<T> {
     }
 
     /**
-     * Keeps the values for which the function returns true. Of a stream of changes, it keeps the matching rows. Deletes pass without
-     * a call. If the function rejects an update, and also rejects the new row as an insert, the update becomes a delete. That does
-     * not hold after {@link #asEvents}, or if the function has keyed state.
+     * Keeps the values for which the function returns true. Of a stream of changes, a function that looks into the new row selects
+     * rows: a row that is deleted or stops matching is deleted downstream. To find that out, the filter also calls the function with
+     * changes that it makes up. Any other function selects events, as does every function after {@link #asEvents} or with keyed state.
      */
     public SingleOutputStreamOperator<T> filter(FilterFunction<T> function) {
         boolean ofRows = !edges.stream().allMatch(edge -> edge.from().emitsEvents());

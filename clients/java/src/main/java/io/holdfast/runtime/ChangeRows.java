@@ -8,7 +8,6 @@ import com.fasterxml.jackson.databind.DeserializationFeature;
 import com.fasterxml.jackson.databind.JavaType;
 import com.fasterxml.jackson.databind.ObjectReader;
 import io.holdfast.connectors.Change;
-import io.holdfast.functions.Collector;
 import io.holdfast.functions.FilterFunction;
 import io.holdfast.functions.KeySelector;
 import io.holdfast.types.TypeInformation;
@@ -49,17 +48,47 @@ public final class ChangeRows {
                 && !change.key().containsKey("_table");
     }
 
-    /** Emits the change that keeps only the matching rows downstream, if there is one. The value must replace a row. */
+    /** Emits what a filter makes of a value that replaces a row. The rules are in docs/reference/postgres.md. */
     @SuppressWarnings("unchecked")
-    public static <T> void filter(FilterFunction<T> matches, T value, Collector<T> out) throws Exception {
+    public static <T> void filter(FilterFunction<T> function, T value, Stage<T> out) throws Exception {
+        FilterFunction<Change<?>> matches = (FilterFunction<Change<?>>) function;
         Change<?> c = (Change<?>) value;
-        if (c.op() == Change.Op.DELETE || matches.filter(value)) {
+        boolean isDelete = c.op() == Change.Op.DELETE;
+        if (!isDelete && matches.filter(c)) {
             out.collect(value);
-        } else if (!matches.filter((T) new Change<>(Change.Op.CREATE, c.key(), null, c.after(), c.time(), c.absent()))) {
+        } else if (!readsRow(matches, Change.Op.CREATE, c) || !readsRow(matches, Change.Op.UPDATE, c)) {
+            if (isDelete && matches.filter(c)) {
+                out.collect(value);
+            }
+        } else if (isDelete || !matches.filter(new Change<>(Change.Op.CREATE, c.key(), null, c.after(), c.time(), c.absent()))) {
             Object former = c.before() != null ? c.before() : c.after();
-            out.collect((T) new Change<>(Change.Op.DELETE, c.key(), former, null, c.time(), c.absent()));
+            Change<?> delete = new Change<>(Change.Op.DELETE, c.key(), former, null, c.time(), c.absent());
+            if (out.isApplied || !rejects(matches, delete)) {
+                out.collect((T) delete);
+            }
         }
     }
+
+    /** Reports whether a function looks into the new row of a change. It cannot do so without a cast, which the probe fails. */
+    private static boolean readsRow(FilterFunction<Change<?>> matches, Change.Op op, Change<?> like) {
+        try {
+            matches.filter(new Change<>(op, like.key(), null, new NoRow(), like.time(), null));
+            return false;
+        } catch (Exception e) {
+            return e instanceof ClassCastException;
+        }
+    }
+
+    private static boolean rejects(FilterFunction<Change<?>> matches, Change<?> delete) {
+        try {
+            return !matches.filter(delete);
+        } catch (Exception e) {
+            return false; // a function that expects a row has no opinion
+        }
+    }
+
+    /** Stands in for a row. */
+    private record NoRow() {}
 
     Change<Object> read(String json) throws IOException {
         Map<String, String> event = Rows.split(json);

@@ -155,6 +155,25 @@ public final class Graph {
         return false;
     }
 
+    /** Reports whether the changes of a node reach a consumer that keeps rows by key, or any sink or query as they are. */
+    boolean isApplied(Node from) {
+        return isApplied(from, false);
+    }
+
+    private boolean isApplied(Node from, boolean converted) {
+        for (Node node : nodes) {
+            for (int i = 0; i < node.arguments.size(); i++) {
+                boolean follows = node.arguments.get(i).edges().stream().anyMatch(edge -> edge.from() == from);
+                boolean takesThem = !converted && (node.function == null || node.kind == null && node.consumers == 0);
+                if (follows && node.kind != FunctionKind.FUNCTION_KIND_EVENTS && (node.keepsRows(i) || takesThem
+                        || isApplied(node, converted || node.kind == FunctionKind.FUNCTION_KIND_MAP))) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
     Node head(int step) {
         return heads.get(step);
     }

@@ -4,6 +4,7 @@ import io.holdfast.functions.*;
 import io.holdfast.kafka.DeserializationSchema;
 import io.holdfast.kafka.JsonDeserializationSchema;
 import io.holdfast.kafka.KafkaRecordSerializationSchema;
+import io.holdfast.simple.v1.FunctionKind;
 import io.holdfast.time.SerializableTimestampAssigner;
 import io.holdfast.types.TypeInformation;
 import io.holdfast.types.Types;
@@ -23,6 +24,8 @@ public final class Stage<O> implements Collector<O> {
     private record Target(String tag, Stage<Object> next, Port port, boolean copies) {}
 
     final Object function;
+    /** Set for a filter whose changes a consumer takes as such. */
+    final boolean isApplied;
     private final Task task;
     private final Node node;
     private final Node.Logic<Object, Object, O> first;
@@ -43,6 +46,7 @@ public final class Stage<O> implements Collector<O> {
         index = probe.add(node);
         peekNames = node.peekNames();
         feedsRows = node.function instanceof DeserializationSchema<?> && node.graph.feedsRows(node);
+        isApplied = node.kind == FunctionKind.FUNCTION_KIND_FILTER && node.graph.isApplied(node);
         function = Copies.of(node.function);
         first = (Node.Logic<Object, Object, O>) node.logic.get(0);
         second = (Node.Logic<Object, Object, O>) node.logic.get(node.logic.size() - 1);
