@@ -391,6 +391,16 @@ type SinkTime struct {
 	// DataMs is the data time, or nil if it equals Ms.
 	DataMs                *int64
 	Idle, Settled, Vacant bool
+	// Checkpoint is the checkpoint of this time. Covered is the newest one that the output covers for a join's table (rule T12).
+	Checkpoint, Covered uint64
+}
+
+// coveredBy returns the newest checkpoint that a subtask's output had covered at the given checkpoint, or 0.
+func coveredBy(t *holdfastv1.SubtaskCheckpointTimes, checkpoint uint64) uint64 {
+	if t.GetPassedWatermarkMs() == math.MaxInt64 {
+		return checkpoint
+	}
+	return max(t.PassedUncoveredCheckpointId, 1) - 1
 }
 
 // WrittenTimes returns, for each subtask of a sink, the watermark that the subtask had emitted at the newest completed checkpoint
@@ -413,11 +423,11 @@ func (view *View) WrittenTimes(jobID, sinkUID string) (times []SinkTime) {
 		for _, st := range v.Subtasks {
 			switch t := acks[st.Id]; {
 			case t != nil && t.PassedWatermarkMs != nil:
-				times = append(times, SinkTime{*t.PassedWatermarkMs, t.PassedDataTimeMs, t.PassedIdle, t.PassedSettled, t.PassedVacant})
+				times = append(times, SinkTime{*t.PassedWatermarkMs, t.PassedDataTimeMs, t.PassedIdle, t.PassedSettled, t.PassedVacant, c.Id, coveredBy(t, c.Id)})
 			case all && st.Status == holdfastv1.SubtaskStatus_SUBTASK_STATUS_FINISHED:
-				times = append(times, SinkTime{Ms: math.MaxInt64})
+				times = append(times, SinkTime{Ms: math.MaxInt64, Checkpoint: c.Id, Covered: c.Id})
 			default:
-				times = append(times, SinkTime{Ms: math.MinInt64})
+				times = append(times, SinkTime{Ms: math.MinInt64, Checkpoint: c.Id})
 			}
 		}
 	}

@@ -89,6 +89,9 @@ func (view *View) JoinedTables(jobID, sourceUID string) (tables []*holdfastv1.Op
 func AwaitedOperators(s *holdfastv1.JobSpec) map[string]*holdfastv1.Operator {
 	awaited := map[string]*holdfastv1.Operator{}
 	for _, o := range slices.Backward(s.GetOperators()) {
+		if sink := o.Watermarks.GetFollowsSink(); sink != "" && awaited[o.Uid] != nil {
+			awaited[sink] = awaited[o.Uid]
+		}
 		for _, in := range o.Inputs {
 			switch {
 			case in.Table && o.Definition.GetWaitsForTable():

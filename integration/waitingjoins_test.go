@@ -80,6 +80,24 @@ func TestResults_AWaitingJoinWaitsThroughAnother(t *testing.T) {
 	p.expect("1:7/euro")
 }
 
+// The slow part of the table lies before a topic of the job.
+func TestResults_AJoinWaitsThroughATopic(t *testing.T) {
+	p := newTimed(t, 1, strategy())
+	p.topic("rates")
+	p.topic("middle")
+	p.deploy(1, func(env *holdfast.StreamExecutionEnvironment, times *keyedTimes) {
+		rates := holdfast.KeyBy(p.slowTable(env, "rates"), func(r rateRow) string { return r.Key })
+		passed := rates.Through(kafka.NewTopic("middle", kafka.Properties{"bootstrap.servers": p.servers}))
+		table := holdfast.Map(passed, "rows", holdfast.MapOf(func(r rateRow) (rateRow, error) { return r, nil }))
+		holdfast.TableJoin(times, table, "join", timeWithRate).PrintTo(p.out)
+	})
+	p.generation(1)
+	p.c.WaitCheckpoint(p.job, 2)
+	p.backlog("rates", "newest")
+	p.send(0, 1)
+	p.expect("1:newest")
+}
+
 // stopWhileWaiting stops a job whose only value waits for the row "newest". It returns the job's program and savepoint.
 func stopWhileWaiting(t *testing.T, drain bool) (p *timed, join version, savepoint string) {
 	p = newTimed(t, 1, strategy())

@@ -86,18 +86,22 @@ type TableRow[K Key, R any] struct {
 // TableJoin matches each value with the table's newest row for the value's key. Whenever the job starts or restarts, values wait
 // until the table has been read up to its current end. By default, a Kafka source of the table starts at the earliest offsets.
 //
-// At other times a value can overtake a row that was written before it. [TableJoinWaiting] prevents that.
+// Each value sees at least the rows that were written before the value was read. For that it waits in state for one or two checkpoints,
+// and longer while the table's source lags. The values of a key keep their order. docs/reference/time.md lists the joins that cannot wait.
 func TableJoin[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[TableRow[K, R]], uid string, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
+	join.pair.MayWait = true
 	return joinTable(left, table, uid, false, join)
 }
 
-// TableJoinWaiting is like [TableJoin], but each value sees at least the rows that were written before the value was read. It waits in
-// state for one or two checkpoints, and longer while the table's source lags. The values of a key keep their order.
-//
-// The job needs checkpoints, and the results of a window need [Final] before this join. A running job can change from TableJoin to
-// TableJoinWaiting and back without losing its state.
+// TableJoinWaiting is like [TableJoin], but the job is refused if the join cannot wait.
 func TableJoinWaiting[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[TableRow[K, R]], uid string, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	join.pair.Waits = true
+	return joinTable(left, table, uid, false, join)
+}
+
+// TableJoinWithoutWaiting is like [TableJoin], but values wait only at a start. At other times a value can overtake a row that was
+// written before it. A running job can change between the three joins without losing its state.
+func TableJoinWithoutWaiting[K Key, L, R, OUT any](left *KeyedStream[K, L], table *DataStream[TableRow[K, R]], uid string, join JoinFunction[L, R, OUT]) *DataStream[OUT] {
 	return joinTable(left, table, uid, false, join)
 }
 

@@ -99,6 +99,9 @@ func WithDefaultsOf(spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, other
 	if r.DefaultIncremental {
 		spec.Checkpoint.Incremental = other.Checkpoint.Incremental
 	}
+	if r.StandsBy || r.Release != "" { // any other start is a new deployment
+		inheritWaits(spec, r.Spec, other)
+	}
 	InheritKeyGroups(spec, r.Spec, other.Operators)
 	return spec
 }

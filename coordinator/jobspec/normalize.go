@@ -56,10 +56,13 @@ func Normalize(in *holdfastv1.JobSpec, version uint32) (*holdfastv1.JobSpec, *ho
 	if e := normalizeOperators(s, version); e != nil {
 		return nil, e
 	}
-	for _, check := range []func(*holdfastv1.JobSpec) *holdfastv1.Error{needsCheckpoints, needsMode, normalizeWatermarks, checkChanges, checkWaitingJoins, needsTimestamps} {
+	for _, check := range []func(*holdfastv1.JobSpec) *holdfastv1.Error{needsCheckpoints, needsMode, normalizeWatermarks, checkChanges, needsTimestamps} {
 		if e := check(s); e != nil {
 			return nil, e
 		}
+	}
+	if e := settleWaitingJoins(s, version); e != nil {
+		return nil, e
 	}
 	return s, nil
 }

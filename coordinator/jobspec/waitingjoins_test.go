@@ -40,8 +40,30 @@ func TestWaitingJoin_IsRefusedIfItCouldNotWait(t *testing.T) {
 	} {
 		s := waitingSpec()
 		change(s)
-		if e := checkWaitingJoins(s); !strings.Contains(e.GetMessage(), want) {
+		if e := settleWaitingJoins(s, 14); !strings.Contains(e.GetMessage(), want) {
 			t.Errorf("the error is %v, want one with %q", e, want)
 		}
+		s.Operators[4].Definition.WaitsForTable, s.Operators[4].Definition.MayWaitForTable = false, true
+		e := settleWaitingJoins(s, coordinator.MaxVersion)
+		waits := e == nil && s.Operators[4].Definition.WaitsForTable
+		if (e != nil) != (want == "with lookup()") || waits != (want == "a topic of the job itself") {
+			t.Errorf("%s: by default the join waits: %v, with the error %v", want, waits, e)
+		}
+	}
+}
+
+func TestWaitingJoin_IsTheDefault(t *testing.T) {
+	r := &holdfastv1.SubmitRequest{Spec: waitingSpec(), Release: "v1"}
+	r.Spec.Operators[4].Definition.WaitsForTable, r.Spec.Operators[4].Definition.MayWaitForTable = false, true
+	normalized := func(version uint32, waits bool) *holdfastv1.JobSpec {
+		s, e := Normalize(r.Spec, version)
+		if d := s.GetOperators()[4].Definition; e != nil || d.WaitsForTable != waits || d.MayWaitForTable {
+			t.Fatalf("at version %d the join is %v, with the error %v", version, d, e)
+		}
+		return s
+	}
+	old, now := normalized(14, false), normalized(coordinator.MaxVersion, true)
+	if !coordinator.SameShape(WithDefaultsOf(now, r, old), old) {
+		t.Error("a process of the same release does not join its job")
 	}
 }

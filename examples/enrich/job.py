@@ -30,5 +30,5 @@ orders = env.from_source(hf.KafkaSource("orders", kafka), hf.JsonDeserialization
 debezium = hf.KafkaSource("customers", kafka, format=hf.Debezium())
 customers = env.from_source(debezium, hf.Change[Customer], uid="customers")
 by_customer = orders.key_by(lambda order: order.customer)
-by_customer.join_table(customers, enrich, how="left", wait_for_table=True, uid="enrich").print()
+by_customer.join_table(customers, enrich, how="left", uid="enrich").print()
 env.execute("enrich")

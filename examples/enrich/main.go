@@ -38,6 +38,6 @@ func main() {
 
 	orders := holdfast.FromSource(env, "orders", kafka.NewSource("orders", properties), holdfast.JSON[order])
 	byCustomer := holdfast.KeyBy(orders, func(o order) int64 { return o.Customer })
-	holdfast.TableJoinWaiting(byCustomer, customers, "enrich", holdfast.LeftJoin(enrich)).Print()
+	holdfast.TableJoin(byCustomer, customers, "enrich", holdfast.LeftJoin(enrich)).Print()
 	env.Main("enrich")
 }

@@ -290,6 +290,7 @@ func (b *planner) join(step rounds.Step, j *simplev1.Join, arguments []chain.Inp
 		Kind: rounds.JoinKind(j.GetKind()), LeftOuter: j.GetLeftOuter(), LeftType: cmp.Or(j.GetLeftType(), "bytes"), RightType: cmp.Or(j.GetRightType(), "bytes"),
 		Lower: d.signed("lower_ms", j.GetLowerMs()), Upper: d.signed("upper_ms", j.GetUpperMs()),
 		Lateness: d.of("allowed_lateness_ms", j.GetAllowedLatenessMs()), RightOuter: j.GetRightOuter(), Waits: j.GetWaitsForTable(),
+		MayWait: j.GetMayWaitForTable(),
 	}
 	if d.err != nil {
 		return nil, d.err

@@ -89,7 +89,7 @@ func (b *barrier) times(checkpoint uint64, now time.Time) *holdfastv1.SubtaskChe
 	}
 	if m := b.passedOn; m != nil {
 		out.PassedWatermarkMs, out.PassedDataTimeMs, out.PassedIdle, out.PassedSettled = new(m.Time), m.DataTimeMs(), m.Idle, m.Settled
-		out.PassedVacant = m.Vacant
+		out.PassedVacant, out.PassedUncoveredCheckpointId = m.Vacant, m.Uncovered
 	}
 	b.end.putInto(out)
 	if b.state == barrierPassed {

@@ -18,7 +18,19 @@ type coverage struct {
 	// The barrier of the checkpoint `drain` waits until that checkpoint is answered, but not beyond drainsBy.
 	drain    uint64
 	drainsBy time.Time
+	// `written` has the open questions of a source that follows a sink, oldest first.
+	written []writtenCheckpoint
 }
+
+// writtenCheckpoint is a checkpoint whose output is in the topic of a source. Once the source has read to the end, it has reached `time`,
+// which may be watermark.None, and covers what that output covers.
+type writtenCheckpoint struct {
+	id, covered uint64
+	time        int64
+}
+
+// mostWritten limits coverage.written. At the limit, a new checkpoint replaces the last one.
+const mostWritten = 4096
 
 // drainPatience is how long a drain waits for the table of a join.
 const drainPatience = 30 * time.Second
@@ -65,23 +77,53 @@ func (t *heldTime) askCoverage(checkpoint uint64) {
 	}
 	t.coverage.asked = checkpoint
 	if t.source.Splits() == 0 { // the client opens no reader that it could ask
-		t.coverage.answer(checkpoint)
+		t.takeCoverage(checkpoint)
 	}
 	t.tell()
 }
 
+// askWritten is like askCoverage for a source that follows a sink. The one question stands for its event time too.
+func (t *heldTime) askWritten(times []coordinator.SinkTime) {
+	c, w := t.coverage, writtenCheckpoint{id: times[0].Checkpoint, covered: times[0].Covered, time: t.source.AtEnd()}
+	if c == nil || w.id <= c.asked {
+		return
+	}
+	for _, other := range times {
+		w.covered = min(w.covered, other.Covered)
+	}
+	c.written = append(c.written[:min(len(c.written), mostWritten-1)], w)
+	t.askCoverage(w.id)
+}
+
+func (t *heldTime) followsSink() bool { return t.strategy.GetFollowsSink() != "" }
+
 // takeCoverage handles the source's answer to askCoverage.
 func (t *heldTime) takeCoverage(checkpoint uint64) {
+	if t.followsSink() {
+		t.takeWritten(checkpoint)
+		return
+	}
 	t.coverage.answer(checkpoint)
 	if t.coverage.drain != 0 {
 		t.x.poke()
 	}
 }
 
+// takeWritten handles the source's answer to askWritten.
+func (t *heldTime) takeWritten(checkpoint uint64) {
+	for c := t.coverage; len(c.written) > 0 && c.written[0].id <= checkpoint; c.written = c.written[1:] {
+		w := c.written[0]
+		c.answered, c.covered = w.id, max(c.covered, w.covered)
+		if w.time != watermark.None {
+			t.source.Reached(w.time)
+		}
+	}
+}
+
 // delaysDrain reports whether the barrier of a pending checkpoint must wait. A table is read to its present end before a drain, because
 // no later checkpoint would cover the last values.
 func (t *heldTime) delaysDrain(p *coordinator.PendingView) bool {
-	if t == nil || t.coverage == nil || p.Then != holdfastv1.BarrierThen_BARRIER_THEN_DRAIN || t.last {
+	if t == nil || t.coverage == nil || t.followsSink() || p.Then != holdfastv1.BarrierThen_BARRIER_THEN_DRAIN || t.last {
 		return false
 	}
 	c := t.coverage

@@ -192,7 +192,7 @@ func (t *heldTime) takeSourceTimes(f *holdfastv1.SourceTimes) {
 		}
 		t.source.Told(int(s.Split), p, now)
 	}
-	if f.TimeAtEndMs != nil && t.strategy.GetFollowsSink() != "" {
+	if f.TimeAtEndMs != nil && t.coverage == nil && t.followsSink() {
 		t.source.Reached(min(*f.TimeAtEndMs, watermark.End-1))
 	}
 	if f.TimeAtEndMs != nil && t.coverage != nil {

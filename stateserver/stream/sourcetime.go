@@ -48,14 +48,16 @@ func (x *session) align(slowest int64) {
 	}
 }
 
-// followSink updates the watermark from the written time of the sink that the source follows. A source for which a join waits
+// followSink updates the watermark from the written time of the sink that the source follows. Any other source for which a join waits
 // follows the completed checkpoints instead.
 func (t *heldTime) followSink(f facts) {
 	if t == nil || t.source == nil || f.subtask.Token != t.x.hold.token {
 		return
 	}
-	if len(f.written) == 0 {
+	if !t.followsSink() {
 		t.askCoverage(f.subtask.LatestCompleted)
+	}
+	if len(f.written) == 0 {
 		return
 	}
 	marks := make([]watermark.Mark, len(f.written))
@@ -63,6 +65,7 @@ func (t *heldTime) followSink(f facts) {
 		marks[i] = watermark.Mark{Time: w.Ms, Idle: w.Idle, Settled: w.Settled, Vacant: w.Vacant}.WithDataTimeMs(w.DataMs)
 	}
 	t.source.Written(marks, t.x.node.Now())
+	t.askWritten(f.written)
 	t.tell()
 }
 

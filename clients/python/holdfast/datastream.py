@@ -572,7 +572,7 @@ class KeyedStream(DataStream):
 
     def join_table(
         self, table: DataStream, function: Callable[[Any, Any], Any], how: str = "inner", as_of: bool = False,
-        row_type: Any = None, late_output: OutputTag | None = None, uid: str = "", wait_for_table: bool = False,
+        row_type: Any = None, late_output: OutputTag | None = None, uid: str = "", wait_for_table: bool | None = None,
     ) -> DataStream:
         """Joins each value with the table row that has the same key. `table` is one of three kinds of stream:
 
@@ -582,9 +582,9 @@ class KeyedStream(DataStream):
           is a Change or a pair that begins with the value's key.
 
         Whenever the job starts or restarts, the values to be joined wait until the table has been read to its end. The source of
-        the table starts at the earliest offset, unless the source is configured otherwise. At other times a value can overtake a
-        row that was written before it. With `wait_for_table`, each value sees at least the rows that were written before the
-        value was read. It waits in state for one or two checkpoints, and longer while the table's source lags.
+        the table starts at the earliest offset, unless the source is configured otherwise. After that, each value sees at least
+        the rows that were written before the value was read. It waits in state for one or two checkpoints, and longer while the
+        table's source lags. With `wait_for_table=False` it does not wait, and with True a join that cannot wait is refused.
 
         The function gets the value and the row, and returns one value or yields any number. With how="left", a value without a
         row is passed with None. The row is the newest one or, with `as_of`, the one that was current at the value's timestamp.
@@ -605,8 +605,9 @@ class KeyedStream(DataStream):
         sources = [source for given in table._inputs for source in source_nodes(given.node)]
         from_files = all(isinstance(source.source, FileSource) for source in sources)
         join = replace(join_of(function, how, (value_type, row_type), late_output), table_key=selector, from_files=from_files)
-        if wait_for_table:
-            join = replace(join, waits=True, annotated_type=None if value_type else self._stored_type())
+        if wait_for_table is not False and not as_of:
+            annotated = None if value_type else self._stored_type()
+            join = replace(join, waits=bool(wait_for_table), may_wait=not wait_for_table, annotated_type=annotated)
         for source in sources:
             source.is_table = True
             if hasattr(source.source, "as_table"):

@@ -252,12 +252,15 @@ class StreamExecutionEnvironment(Settings):
         complete(request)
 
         def accept(accepted: job.JobSpec) -> None:
-            """Gives each sink the specification that the cluster has stored."""
+            """Gives each sink and each join the specification that the cluster has stored."""
             if _withdraws(spec) and accepted.operators and not _withdraws(accepted):
                 raise JobProgramError(  # only a node of 0.6.0 lets the program join such a job
                     "the job has the time rules of release 0.2.0, which this client lacks: upgrade the nodes, or deploy the "
                     "program as a new release"
                 )
+            waiting = {operator.uid for operator in accepted.operators if operator.definition.waits_for_table}
+            for node in self._nodes:
+                node.flow.awaits_table = node.uid in waiting
             found = {operator.uid: operator.sink for operator in accepted.operators}
             for node in (*self._nodes, *letter_sinks):
                 if isinstance(node.sink, KafkaSink):

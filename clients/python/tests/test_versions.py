@@ -99,7 +99,7 @@ def test_the_specification_says_what_the_state_means():
         withdraws=True,
     )
     assert found["j"].definition == job.OperatorDefinition(
-        kind=job.OPERATOR_KIND_TABLE_JOIN, left_outer=True, wrapped_states=["left-values"], withdraws=True
+        kind=job.OPERATOR_KIND_TABLE_JOIN, left_outer=True, wrapped_states=["left-values"], withdraws=True, may_wait_for_table=True
     )
     assert [given.table for given in found["j"].inputs] == [False, True]
     assert {state.name: state.only_if_restored for state in found["j"].states} == {

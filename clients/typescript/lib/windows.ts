@@ -58,8 +58,9 @@ export function revision(row: Buffer | null): Pick<WindowResult<never, never>, "
  * value's time. A row for which `deletes` returns true is removed from the table. With `allowedLateness`, a window is kept
  * for that many extra ms, and each late value makes the window emit all its pairs again.
  *
- * A value can overtake the latest row, although that row was written first. With `waitForTable`, each value sees at least the rows
- * that were written before the value was read. It waits in state for one or two checkpoints, and longer while the table's source lags.
+ * With the latest row, each value sees at least the rows that were written before the value was read. It waits in state for one or
+ * two checkpoints, and longer while the table's source lags. With `waitForTable: false` it does not wait, and with true the job is
+ * refused if the join cannot wait.
  */
 export type JoinOptions<R> = OperatorOptions &
   (
@@ -99,7 +100,9 @@ export function joinKind(how: JoinOptions<never>): DeepPartial<Join> {
     if (lower > upper) throw new RangeError(`the lower bound of an interval is above the upper one: ${lower} ms > ${upper} ms`)
     return { kind: JoinKind.INTERVAL, lowerMs: instant(lower), upperMs: instant(upper) }
   }
-  if (how.table !== "as-of") return { kind: JoinKind.TABLE, waitsForTable: how.waitForTable }
+  const { waitForTable } = how
+  if (how.table !== "as-of")
+    return { kind: JoinKind.TABLE, waitsForTable: waitForTable, mayWaitForTable: waitForTable === undefined }
   if (how.waitForTable) throw new TypeError("an as-of join waits for its table's watermark already: remove waitForTable")
   return { kind: JoinKind.TABLE_AS_OF }
 }

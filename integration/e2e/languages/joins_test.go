@@ -40,9 +40,9 @@ func joinInGo() {
 		source := gokafka.NewSource(os.Getenv(strings.ToUpper(uid)), brokers)
 		return holdfast.FromSource(env, uid, source, func(r holdfast.Record) (string, error) { return string(r.Value), nil })
 	}
-	join := holdfast.TableJoin[string, string, string, string]
+	join := holdfast.TableJoinWithoutWaiting[string, string, string, string]
 	if os.Getenv("WAITS") == "true" {
-		join = holdfast.TableJoinWaiting
+		join = holdfast.TableJoin
 	}
 	pair := holdfast.InnerJoin(func(order, row string) (string, error) { return order + " " + row, nil })
 	joined := join(holdfast.KeyBy(read("orders"), keyOf), holdfast.RowsAsTable(read("rows"), "table", keyOf), "join", pair)
@@ -179,10 +179,10 @@ func (r *joinRun) awaitJoin(generation uint32, notice string) {
 	})
 }
 
-// Rule T12. A plain join counts the order that it drops, and names the option. With the option, the job keeps its rows, and no order
+// Rule T12. A join that opts out counts the order that it drops, and says so. With the default, the job keeps its rows, and no order
 // overtakes its row, while the worker and the leader are killed.
 func TestWaitingJoin(t *testing.T) {
-	for language, option := range map[string]string{"go": "TableJoinWaiting", "python": "wait_for_table", "java": "waitForTable", "typescript": "waitForTable"} {
+	for _, language := range []string{"go", "python", "java", "typescript"} {
 		t.Run(language, func(t *testing.T) {
 			t.Parallel()
 			r := newJoinRun(t, language)
@@ -191,7 +191,7 @@ func TestWaitingJoin(t *testing.T) {
 			plain := r.start(false)
 			r.awaitJoin(1, "")
 			r.write(r.rows, "missing=0")
-			r.awaitJoin(1, option)
+			r.awaitJoin(1, "does not wait for its table")
 
 			worker := r.start(true)
 			r.awaitJoin(2, "")

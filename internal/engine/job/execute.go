@@ -84,6 +84,7 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	e.health.admitted()
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
+	e.settleJoins(submitted.GetSpec())
 	e.SortsKeys = traits.SortsKeys(submitted.GetSpec())
 	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec)}
 	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(submitted.GetSpec())

@@ -6,6 +6,8 @@ import (
 	"math"
 	"regexp"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/holdfast-io/holdfast/internal/engine/chain"
 	"github.com/holdfast-io/holdfast/internal/engine/slot"
 	"github.com/holdfast-io/holdfast/internal/engine/through"
@@ -67,6 +69,20 @@ func (e *Environment) DescribeClasses(uid string, schemas map[string]string) {
 		e.schemas = map[string]map[string]string{}
 	}
 	e.schemas[uid] = schemas
+}
+
+// settleJoins tells the table joins whether they wait in the job that the cluster has stored.
+func (e *Environment) settleJoins(stored *holdfastv1.JobSpec) {
+	waits := map[string]bool{}
+	for _, o := range stored.GetOperators() {
+		waits[o.GetUid()] = o.GetDefinition().GetWaitsForTable()
+	}
+	for _, n := range e.Nodes {
+		if n.Definition().GetMayWaitForTable() {
+			d := proto.CloneOf(n.Definition()) // the submission shares the definition, and may be sent again
+			d.WaitsForTable, n.BuiltIn.Definition = waits[n.UID], d
+		}
+	}
 }
 
 // checkWithdrawals returns an error if a node of release 0.6.0 has let the program join a job that does not withdraw results. Later nodes

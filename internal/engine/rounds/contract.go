@@ -187,8 +187,8 @@ type Join struct {
 	Kind                  JoinKind
 	LeftOuter, RightOuter bool
 	LeftType, RightType   string
-	// Waits is set if a table join waits for its table.
-	Waits bool
+	// Waits is set if a table join waits for its table. MayWait leaves that to the cluster.
+	Waits, MayWait bool
 	// Lower and Upper are the bounds of an interval join.
 	Lower, Upper time.Duration
 	// Lateness is the allowed lateness of a window join.

@@ -8,7 +8,7 @@ import (
 
 // Join adds a join.
 func (g *Graph) Join(step Step, left, right *chain.KeyedStream[string, Row], j Join, assigner window.Assigner) *chain.Stream[Row] {
-	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, Waits: j.Waits, JoinIn: pairOf}
+	pair := window.Pairing[Row, Row, Row]{LeftOuter: j.LeftOuter, Waits: j.Waits, MayWait: j.MayWait, JoinIn: pairOf}
 	if j.RightOuter {
 		pair.JoinIn, pair.JoinRight = fullPairOf, unmatchedRight
 	}

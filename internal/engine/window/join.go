@@ -18,7 +18,8 @@ type Pairing[L, R, OUT any] struct {
 	// LeftOuter is set if Join is also called for a left value without a match.
 	LeftOuter bool
 	// Waits is set if each value of a table join waits until the table has everything that was written before the value was read.
-	Waits bool
+	// MayWait leaves that to the cluster.
+	Waits, MayWait bool
 	// JoinRight is called for a right value without a match. It is nil unless the join is a full outer join.
 	JoinRight func(op *chain.Operator, right R) (OUT, error)
 }
@@ -27,7 +28,7 @@ type Pairing[L, R, OUT any] struct {
 func (f *Pairing[L, R, OUT]) RightOuter() bool { return f.JoinRight != nil }
 
 func (f *Pairing[L, R, OUT]) definition(kind holdfastv1.OperatorKind) *holdfastv1.OperatorDefinition {
-	return &holdfastv1.OperatorDefinition{Kind: kind, LeftOuter: f.LeftOuter, RightOuter: f.RightOuter(), WaitsForTable: f.Waits}
+	return &holdfastv1.OperatorDefinition{Kind: kind, LeftOuter: f.LeftOuter, RightOuter: f.RightOuter(), WaitsForTable: f.Waits, MayWaitForTable: f.MayWait}
 }
 
 func (f *Pairing[L, R, OUT]) put(op *chain.Operator, left L, right *R, out *chain.Collector[OUT]) error {

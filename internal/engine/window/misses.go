@@ -35,7 +35,6 @@ func (m *misses) checkRow(op *chain.Operator) {
 		return
 	}
 	op.Runtime.Notice(op.UID, kind, fmt.Sprintf("a row of the key %s came after a value of that key had found no row. A table join does not join "+
-		"such a value again. To let each value wait for the rows that were written before it, use TableJoinWaiting in Go, or waitForTable in Java "+
-		"and TypeScript. An interval join also waits for later rows",
+		"such a value again, and this one does not wait for its table; see docs/reference/time.md#a-table-that-lags",
 		slot.ShownValue(op.ShownKey(op.Key))))
 }

@@ -21,7 +21,7 @@ func NewTableJoin[K, L, ROW, R, OUT any](asOf bool, value func(ROW) *R, merge fu
 }
 
 // tableJoin joins each value with the newest row for the value's key. In each attempt, values wait until the table is read.
-// With Pairing.Waits, each value also waits until the table covers the next checkpoint (rule T12).
+// If it waits for its table, each value also waits until the table covers the next checkpoint (rule T12).
 //
 // The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through.
 type tableJoin[K, L, ROW, R, OUT any] struct {
@@ -38,6 +38,8 @@ type tableJoin[K, L, ROW, R, OUT any] struct {
 	arrivals arrivals
 	// `unique` is set while each key is expected to have one row, as in a table from files.
 	unique bool
+	// `waits` is set if the program or the cluster has decided so.
+	waits bool
 	// `found` holds the result of newestRow.
 	found R
 }
@@ -50,7 +52,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) Definition() *holdfastv1.OperatorDefiniti
 func (j *tableJoin[K, L, ROW, R, OUT]) Open(op *chain.Operator) (err error) {
 	j.op, j.time = op, op.Timers()
 	provisional.UseDataTime(op)
-	op.WaitsForTable = true
+	op.WaitsForTable, j.waits = true, j.join.Waits || op.Node.Definition().GetWaitsForTable()
 	j.unique = op.Runtime != nil && op.Node.TableIsFromFiles()
 	if j.waiting, err = timelineOf[L](op, LeftState); err != nil {
 		return err
@@ -85,7 +87,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) TakeLeft(v L, out *chain.Collector[OUT]) 
 
 // `awaited` returns the checkpoint that the table must cover before the current value is joined, or 0.
 func (j *tableJoin[K, L, ROW, R, OUT]) awaited() uint64 {
-	if !j.join.Waits {
+	if !j.waits {
 		return 0
 	}
 	return j.op.Runtime.NextCheckpoint()
@@ -156,7 +158,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) rowForValue() (*R, error) {
 	if !j.join.LeftOuter {
 		j.op.Count(chain.CountUnmatched)
 	}
-	if !j.join.Waits { // a row that follows such a value was written after it
+	if !j.waits { // a row that follows such a value was written after it
 		j.misses.add(j.op.Key)
 	}
 	return nil, nil
@@ -203,7 +205,7 @@ func (j *tableJoin[K, L, ROW, R, OUT]) releaseDue(checkpoint uint64, out *chain.
 	if err != nil {
 		return err
 	}
-	if j.join.Waits {
+	if j.waits {
 		waiting = duePlaces(waiting, checkpoint, j.op.Time.Covered)
 	}
 	for _, p := range waiting {

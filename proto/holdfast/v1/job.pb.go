@@ -2073,8 +2073,10 @@ type OperatorDefinition struct {
 	// If set, each value of a TABLE_JOIN waits until the table has everything that was written before the value was read
 	// (docs/internals/protocol.md, 15.13). From cluster version 14 on.
 	WaitsForTable bool `protobuf:"varint,33,opt,name=waits_for_table,json=waitsForTable,proto3" json:"waits_for_table,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// In a submission, asks the cluster to set waits_for_table if the join can wait. The cluster clears it.
+	MayWaitForTable bool `protobuf:"varint,34,opt,name=may_wait_for_table,json=mayWaitForTable,proto3" json:"may_wait_for_table,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *OperatorDefinition) Reset() {
@@ -2201,6 +2203,13 @@ func (x *OperatorDefinition) GetRightOuter() bool {
 func (x *OperatorDefinition) GetWaitsForTable() bool {
 	if x != nil {
 		return x.WaitsForTable
+	}
+	return false
+}
+
+func (x *OperatorDefinition) GetMayWaitForTable() bool {
+	if x != nil {
+		return x.MayWaitForTable
 	}
 	return false
 }
@@ -9427,9 +9436,12 @@ type SubtaskCheckpointTimes struct {
 	Kept bool `protobuf:"varint,48,opt,name=kept,proto3" json:"kept,omitempty"`
 	// The watermark of the subtask's own operators, if it had jumped ahead of watermark_ms on a quiet input. From cluster
 	// version 12 on.
-	JumpedToMs    *int64 `protobuf:"zigzag64,49,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	JumpedToMs *int64 `protobuf:"zigzag64,49,opt,name=jumped_to_ms,json=jumpedToMs,proto3,oneof" json:"jumped_to_ms,omitempty"`
+	// On the way to the table of a join that waits: the oldest checkpoint that the output before the barrier does not cover.
+	// Set together with passed_watermark_ms, from cluster version 15 on.
+	PassedUncoveredCheckpointId uint64 `protobuf:"varint,50,opt,name=passed_uncovered_checkpoint_id,json=passedUncoveredCheckpointId,proto3" json:"passed_uncovered_checkpoint_id,omitempty"`
+	unknownFields               protoimpl.UnknownFields
+	sizeCache                   protoimpl.SizeCache
 }
 
 func (x *SubtaskCheckpointTimes) Reset() {
@@ -9556,6 +9568,13 @@ func (x *SubtaskCheckpointTimes) GetKept() bool {
 func (x *SubtaskCheckpointTimes) GetJumpedToMs() int64 {
 	if x != nil && x.JumpedToMs != nil {
 		return *x.JumpedToMs
+	}
+	return 0
+}
+
+func (x *SubtaskCheckpointTimes) GetPassedUncoveredCheckpointId() uint64 {
+	if x != nil {
+		return x.PassedUncoveredCheckpointId
 	}
 	return 0
 }
@@ -11637,7 +11656,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"properties\x1a=\n" +
 	"\x0fPropertiesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc5\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xf2\x04\n" +
 	"\x12OperatorDefinition\x12-\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x19.holdfast.v1.OperatorKindR\x04kind\x127\n" +
 	"\awindows\x18\x02 \x01(\v2\x1d.holdfast.v1.WindowDefinitionR\awindows\x12@\n" +
@@ -11658,7 +11677,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x10data_time_lag_ms\x18\x1f \x01(\x04R\rdataTimeLagMs\x12\x1f\n" +
 	"\vright_outer\x18  \x01(\bR\n" +
 	"rightOuter\x12&\n" +
-	"\x0fwaits_for_table\x18! \x01(\bR\rwaitsForTable\"\x8f\x02\n" +
+	"\x0fwaits_for_table\x18! \x01(\bR\rwaitsForTable\x12+\n" +
+	"\x12may_wait_for_table\x18\" \x01(\bR\x0fmayWaitForTable\"\x8f\x02\n" +
 	"\x10WindowDefinition\x12\x17\n" +
 	"\asize_ms\x18\x01 \x01(\x04R\x06sizeMs\x12\x19\n" +
 	"\bslide_ms\x18\x02 \x01(\x04R\aslideMs\x12\x1b\n" +
@@ -12333,7 +12353,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\foutput_bytes\x18\r \x01(\x04R\voutputBytes\x12&\n" +
 	"\x0fin_flight_bytes\x18\x1e \x01(\x04R\rinFlightBytes\x121\n" +
 	"\tkey_types\x18< \x03(\v2\x14.holdfast.v1.KeyTypeR\bkeyTypes\x123\n" +
-	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\xd5\x05\n" +
+	"\x06totals\x18F \x03(\v2\x1b.holdfast.v1.OperatorTotalsR\x06totals\"\x9a\x06\n" +
 	"\x16SubtaskCheckpointTimes\x12$\n" +
 	"\x0estart_delay_us\x18\x01 \x01(\x04R\fstartDelayUs\x12\x1c\n" +
 	"\async_us\x18\x02 \x01(\x04H\x00R\x06syncUs\x88\x01\x01\x12\x1e\n" +
@@ -12351,7 +12371,8 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x10ended_through_ms\x18/ \x01(\x12H\aR\x0eendedThroughMs\x88\x01\x01\x12\x12\n" +
 	"\x04kept\x180 \x01(\bR\x04kept\x12%\n" +
 	"\fjumped_to_ms\x181 \x01(\x12H\bR\n" +
-	"jumpedToMs\x88\x01\x01B\n" +
+	"jumpedToMs\x88\x01\x01\x12C\n" +
+	"\x1epassed_uncovered_checkpoint_id\x182 \x01(\x04R\x1bpassedUncoveredCheckpointIdB\n" +
 	"\n" +
 	"\b_sync_usB\v\n" +
 	"\t_async_usB\x0f\n" +

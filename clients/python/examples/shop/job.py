@@ -47,7 +47,7 @@ avro = hf.KafkaSource(environ["ORDERS"], kafka, format=hf.Registry(environ["REGI
 orders = env.from_source(avro, Order, uid="orders")
 customers = env.from_source(hf.KafkaSource(environ["CUSTOMERS"], kafka, format=hf.Debezium()), uid="customers")
 
-enriched = orders.key_by(lambda order: order.customer_id).join_table(customers, enrich, how="left", wait_for_table=True)
+enriched = orders.key_by(lambda order: order.customer_id).join_table(customers, enrich, how="left")
 accepted = enriched.map_async(check_risk, retries=3).filter(lambda order: not order.risky)
 counted = accepted.key_by(lambda order: order.customer_id).map(running_total)
 minutes = counted.key_by(lambda order: order.customer_id).process(per_minute)

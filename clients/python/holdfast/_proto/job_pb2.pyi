@@ -458,7 +458,7 @@ class BuiltIn(_message.Message):
     def __init__(self, name: _Optional[str] = ..., properties: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class OperatorDefinition(_message.Message):
-    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms", "right_outer", "waits_for_table")
+    __slots__ = ("kind", "windows", "aggregates", "allowed_lateness_ms", "late_output", "early_results_ms", "lower_ms", "upper_ms", "left_outer", "wrapped_states", "withdraws", "data_time_lag_ms", "right_outer", "waits_for_table", "may_wait_for_table")
     KIND_FIELD_NUMBER: _ClassVar[int]
     WINDOWS_FIELD_NUMBER: _ClassVar[int]
     AGGREGATES_FIELD_NUMBER: _ClassVar[int]
@@ -473,6 +473,7 @@ class OperatorDefinition(_message.Message):
     DATA_TIME_LAG_MS_FIELD_NUMBER: _ClassVar[int]
     RIGHT_OUTER_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_TABLE_FIELD_NUMBER: _ClassVar[int]
+    MAY_WAIT_FOR_TABLE_FIELD_NUMBER: _ClassVar[int]
     kind: OperatorKind
     windows: WindowDefinition
     aggregates: _containers.RepeatedCompositeFieldContainer[AggregateDefinition]
@@ -487,7 +488,8 @@ class OperatorDefinition(_message.Message):
     data_time_lag_ms: int
     right_outer: bool
     waits_for_table: bool
-    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ..., withdraws: _Optional[bool] = ..., data_time_lag_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ..., waits_for_table: _Optional[bool] = ...) -> None: ...
+    may_wait_for_table: bool
+    def __init__(self, kind: _Optional[_Union[OperatorKind, str]] = ..., windows: _Optional[_Union[WindowDefinition, _Mapping]] = ..., aggregates: _Optional[_Iterable[_Union[AggregateDefinition, _Mapping]]] = ..., allowed_lateness_ms: _Optional[int] = ..., late_output: _Optional[bool] = ..., early_results_ms: _Optional[int] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., left_outer: _Optional[bool] = ..., wrapped_states: _Optional[_Iterable[str]] = ..., withdraws: _Optional[bool] = ..., data_time_lag_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ..., waits_for_table: _Optional[bool] = ..., may_wait_for_table: _Optional[bool] = ...) -> None: ...
 
 class WindowDefinition(_message.Message):
     __slots__ = ("size_ms", "slide_ms", "offset_ms", "time_zone", "gap_ms", "count", "count_slide", "processing_time", "months")
@@ -1777,7 +1779,7 @@ class SubtaskAck(_message.Message):
     def __init__(self, subtask_id: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., fencing_token: _Optional[int] = ..., acked_ms: _Optional[int] = ..., positions: _Optional[_Iterable[_Union[Position, _Mapping]]] = ..., state_bytes: _Optional[int] = ..., flushed_bytes: _Optional[int] = ..., times: _Optional[_Union[SubtaskCheckpointTimes, _Mapping]] = ..., handles: _Optional[_Iterable[_Union[StateHandle, _Mapping]]] = ..., uploaded_bytes: _Optional[int] = ..., output_records: _Optional[int] = ..., output_bytes: _Optional[int] = ..., in_flight_bytes: _Optional[int] = ..., key_types: _Optional[_Iterable[_Union[KeyType, _Mapping]]] = ..., totals: _Optional[_Iterable[_Union[OperatorTotals, _Mapping]]] = ...) -> None: ...
 
 class SubtaskCheckpointTimes(_message.Message):
-    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle", "data_time_ms", "passed_data_time_ms", "passed_settled", "passed_vacant", "ended_through_ms", "kept", "jumped_to_ms")
+    __slots__ = ("start_delay_us", "sync_us", "async_us", "alignment_us", "watermark_ms", "passed_watermark_ms", "passed_idle", "data_time_ms", "passed_data_time_ms", "passed_settled", "passed_vacant", "ended_through_ms", "kept", "jumped_to_ms", "passed_uncovered_checkpoint_id")
     START_DELAY_US_FIELD_NUMBER: _ClassVar[int]
     SYNC_US_FIELD_NUMBER: _ClassVar[int]
     ASYNC_US_FIELD_NUMBER: _ClassVar[int]
@@ -1792,6 +1794,7 @@ class SubtaskCheckpointTimes(_message.Message):
     ENDED_THROUGH_MS_FIELD_NUMBER: _ClassVar[int]
     KEPT_FIELD_NUMBER: _ClassVar[int]
     JUMPED_TO_MS_FIELD_NUMBER: _ClassVar[int]
+    PASSED_UNCOVERED_CHECKPOINT_ID_FIELD_NUMBER: _ClassVar[int]
     start_delay_us: int
     sync_us: int
     async_us: int
@@ -1806,7 +1809,8 @@ class SubtaskCheckpointTimes(_message.Message):
     ended_through_ms: int
     kept: bool
     jumped_to_ms: int
-    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ..., data_time_ms: _Optional[int] = ..., passed_data_time_ms: _Optional[int] = ..., passed_settled: _Optional[bool] = ..., passed_vacant: _Optional[bool] = ..., ended_through_ms: _Optional[int] = ..., kept: _Optional[bool] = ..., jumped_to_ms: _Optional[int] = ...) -> None: ...
+    passed_uncovered_checkpoint_id: int
+    def __init__(self, start_delay_us: _Optional[int] = ..., sync_us: _Optional[int] = ..., async_us: _Optional[int] = ..., alignment_us: _Optional[int] = ..., watermark_ms: _Optional[int] = ..., passed_watermark_ms: _Optional[int] = ..., passed_idle: _Optional[bool] = ..., data_time_ms: _Optional[int] = ..., passed_data_time_ms: _Optional[int] = ..., passed_settled: _Optional[bool] = ..., passed_vacant: _Optional[bool] = ..., ended_through_ms: _Optional[int] = ..., kept: _Optional[bool] = ..., jumped_to_ms: _Optional[int] = ..., passed_uncovered_checkpoint_id: _Optional[int] = ...) -> None: ...
 
 class WatchRequest(_message.Message):
     __slots__ = ("job",)

@@ -667,7 +667,7 @@ class WindowAssigner(_message.Message):
     def __init__(self, size_ms: _Optional[int] = ..., slide_ms: _Optional[int] = ..., offset_ms: _Optional[int] = ..., time_zone: _Optional[str] = ..., gap_ms: _Optional[int] = ..., count: _Optional[int] = ..., count_slide: _Optional[int] = ..., processing_time: _Optional[bool] = ..., months: _Optional[int] = ...) -> None: ...
 
 class Join(_message.Message):
-    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows", "allowed_lateness_ms", "right_outer", "waits_for_table")
+    __slots__ = ("kind", "left_outer", "left_type", "right_type", "assigner", "lower_ms", "upper_ms", "merges_rows", "allowed_lateness_ms", "right_outer", "waits_for_table", "may_wait_for_table")
     KIND_FIELD_NUMBER: _ClassVar[int]
     LEFT_OUTER_FIELD_NUMBER: _ClassVar[int]
     LEFT_TYPE_FIELD_NUMBER: _ClassVar[int]
@@ -679,6 +679,7 @@ class Join(_message.Message):
     ALLOWED_LATENESS_MS_FIELD_NUMBER: _ClassVar[int]
     RIGHT_OUTER_FIELD_NUMBER: _ClassVar[int]
     WAITS_FOR_TABLE_FIELD_NUMBER: _ClassVar[int]
+    MAY_WAIT_FOR_TABLE_FIELD_NUMBER: _ClassVar[int]
     kind: JoinKind
     left_outer: bool
     left_type: str
@@ -690,7 +691,8 @@ class Join(_message.Message):
     allowed_lateness_ms: int
     right_outer: bool
     waits_for_table: bool
-    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ..., allowed_lateness_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ..., waits_for_table: _Optional[bool] = ...) -> None: ...
+    may_wait_for_table: bool
+    def __init__(self, kind: _Optional[_Union[JoinKind, str]] = ..., left_outer: _Optional[bool] = ..., left_type: _Optional[str] = ..., right_type: _Optional[str] = ..., assigner: _Optional[_Union[WindowAssigner, _Mapping]] = ..., lower_ms: _Optional[int] = ..., upper_ms: _Optional[int] = ..., merges_rows: _Optional[bool] = ..., allowed_lateness_ms: _Optional[int] = ..., right_outer: _Optional[bool] = ..., waits_for_table: _Optional[bool] = ..., may_wait_for_table: _Optional[bool] = ...) -> None: ...
 
 class Elsewhere(_message.Message):
     __slots__ = ("input_type", "output_type", "states", "timers")

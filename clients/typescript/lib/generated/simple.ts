@@ -402,6 +402,7 @@ export interface Join {
   allowedLatenessMs: bigint;
   rightOuter: boolean;
   waitsForTable: boolean;
+  mayWaitForTable: boolean;
 }
 
 export interface Elsewhere {
@@ -4996,6 +4997,7 @@ function createBaseJoin(): Join {
     allowedLatenessMs: 0n,
     rightOuter: false,
     waitsForTable: false,
+    mayWaitForTable: false,
   };
 }
 
@@ -5042,6 +5044,9 @@ export const Join: MessageFns<Join> = {
     }
     if (message.waitsForTable !== false) {
       writer.uint32(88).bool(message.waitsForTable);
+    }
+    if (message.mayWaitForTable !== false) {
+      writer.uint32(96).bool(message.mayWaitForTable);
     }
     return writer;
   },
@@ -5147,6 +5152,14 @@ export const Join: MessageFns<Join> = {
             message.waitsForTable = reader.bool();
             continue;
           }
+          case 12: {
+            if (tag !== 96) {
+              break;
+            }
+
+            message.mayWaitForTable = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -5179,6 +5192,7 @@ export const Join: MessageFns<Join> = {
       : 0n;
     message.rightOuter = object.rightOuter ?? false;
     message.waitsForTable = object.waitsForTable ?? false;
+    message.mayWaitForTable = object.mayWaitForTable ?? false;
     return message;
   },
 };

@@ -3542,8 +3542,10 @@ type Join struct {
 	// For TABLE: each left record waits until the table has everything that was written before the record was read. From
 	// cluster version 14 on.
 	WaitsForTable bool `protobuf:"varint,11,opt,name=waits_for_table,json=waitsForTable,proto3" json:"waits_for_table,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	// The same, but a join that cannot wait is not refused. Clients set it unless the program decides.
+	MayWaitForTable bool `protobuf:"varint,12,opt,name=may_wait_for_table,json=mayWaitForTable,proto3" json:"may_wait_for_table,omitempty"`
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Join) Reset() {
@@ -3649,6 +3651,13 @@ func (x *Join) GetRightOuter() bool {
 func (x *Join) GetWaitsForTable() bool {
 	if x != nil {
 		return x.WaitsForTable
+	}
+	return false
+}
+
+func (x *Join) GetMayWaitForTable() bool {
+	if x != nil {
+		return x.MayWaitForTable
 	}
 	return false
 }
@@ -5878,7 +5887,7 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\vcount_slide\x18\a \x01(\rR\n" +
 	"countSlide\x12'\n" +
 	"\x0fprocessing_time\x18\b \x01(\bR\x0eprocessingTime\x12\x16\n" +
-	"\x06months\x18\t \x01(\rR\x06months\"\xa3\x03\n" +
+	"\x06months\x18\t \x01(\rR\x06months\"\xd0\x03\n" +
 	"\x04Join\x120\n" +
 	"\x04kind\x18\x01 \x01(\x0e2\x1c.holdfast.simple.v1.JoinKindR\x04kind\x12\x1d\n" +
 	"\n" +
@@ -5895,7 +5904,8 @@ const file_holdfast_simple_v1_simple_proto_rawDesc = "" +
 	"\vright_outer\x18\n" +
 	" \x01(\bR\n" +
 	"rightOuter\x12&\n" +
-	"\x0fwaits_for_table\x18\v \x01(\bR\rwaitsForTable\"\x96\x01\n" +
+	"\x0fwaits_for_table\x18\v \x01(\bR\rwaitsForTable\x12+\n" +
+	"\x12may_wait_for_table\x18\f \x01(\bR\x0fmayWaitForTable\"\x96\x01\n" +
 	"\tElsewhere\x12\x1d\n" +
 	"\n" +
 	"input_type\x18\x01 \x01(\tR\tinputType\x12\x1f\n" +

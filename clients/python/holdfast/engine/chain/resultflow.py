@@ -33,6 +33,7 @@ class Flow:
     """Describes the provisional results that enter and leave one operator, as derived from the graph."""
 
     definition: job.OperatorDefinition | None = None  # of a window or a join
+    awaits_table: bool = False  # the cluster lets this table join wait for its table
     hold: job.Hold | None = None  # of `final()` or an implicit hold
     longest_wait: int = 0  # how long a hold keeps a value at most, in ms
     time_wait: int = 0  # the longest wait of any `final()` upstream, in ms, or 0 if there is none

@@ -98,7 +98,7 @@ class Timekeeper:
         if time.loading:
             return
         definition = operator.flow.definition
-        if event_timers is not None and definition is not None and definition.waits_for_table:
+        if event_timers is not None and (operator.flow.awaits_table or definition is not None and definition.waits_for_table):
             self._fire(operator, event_timers, PENDING + self.covered)
         elif event_timers is not None and (just_loaded or watermark > previous or not task.strict):
             self._fire(operator, event_timers, max(watermark, PENDING + ALL_COVERED) if just_loaded else watermark)

@@ -44,6 +44,7 @@ class Join:
     from_files: bool = False  # the table is read from files
     right: bool = False  # a right value without a partner is joined with None
     waits: bool = False  # each value waits until the table has all that was written before the value was read
+    may_wait: bool = False  # the cluster decides that
     annotated_type: Any = None  # of such values, if only an annotation gives it
 
     def pairs(self, lefts: Sequence[Any], rights: Sequence[Any], null_key: bool) -> Iterable[tuple[Any, Any]]:
@@ -137,7 +138,8 @@ class JoinOperator(TimedOperator):
 def table_definition(kind: job.OperatorKind, join: Join) -> job.OperatorDefinition:
     wrapped = [LEFT] if join.types[0] is None else []
     return job.OperatorDefinition(
-        kind=kind, left_outer=join.left, late_output=join.late is not None, wrapped_states=wrapped, waits_for_table=join.waits
+        kind=kind, left_outer=join.left, late_output=join.late is not None, wrapped_states=wrapped, waits_for_table=join.waits,
+        may_wait_for_table=join.may_wait,
     )
 
 

@@ -78,7 +78,7 @@ class JoinShortcuts(JoinOperator, Shortcuts):
 
 class FastTableJoin(TableJoin, JoinShortcuts):
     def _has_shortcuts(self, argument: int) -> bool:
-        return argument == 1 and not self._has_former and not self._join.waits
+        return argument == 1 and not self._has_former and not self._waits
 
     def value_handler(self, take: Each, argument: int) -> Each:
         """Joins a value whose key has a row with as few calls as possible, and passes other values to `take`."""

@@ -26,7 +26,7 @@ TYPED_LEFT = "typed-left-values"
 
 class TableJoin(JoinOperator):
     """Joins each value with the newest row for the value's key. While the table is read, at the start of each attempt, the values
-    wait. With `Join.waits`, each value also waits until the table covers the next checkpoint (rule T12).
+    wait. If the join waits, each value also waits until the table covers the next checkpoint (rule T12).
 
     The result for a provisional value carries that value's stamp, so the value's withdrawal simply passes through."""
 
@@ -37,6 +37,7 @@ class TableJoin(JoinOperator):
 
     def open(self, runtime_context: RuntimeContext) -> None:
         super().open(runtime_context)
+        self._waits = self._join.waits or self._operator.flow.awaits_table
         self._rows = TableRows(self._operator, self._row, self._inputs)
 
     def _open_states(self, runtime_context: RuntimeContext) -> None:
@@ -54,7 +55,7 @@ class TableJoin(JoinOperator):
     def process_element1(self, value: Any) -> None:
         if self._has_former:
             self._migrate()
-        if self._join.waits and (self._time.loading or self._task.next_checkpoint > self._task.time.covered):
+        if self._waits and (self._time.loading or self._task.next_checkpoint > self._task.time.covered):
             self._wait_for_checkpoint(value, self._task.next_checkpoint, self._label(1))
         elif self._time.loading:
             self._wait(value, self._task.timestamp() or 0, self._label(1))
@@ -94,7 +95,7 @@ class TableJoin(JoinOperator):
         """Remembers that a value of the current key has found no row. Returns whether the value is emitted anyway."""
         if not self._join.left:
             self._counts[self._tally.unmatched] += 1
-        if self._join.waits:  # a row that follows such a value was written after it
+        if self._waits:  # a row that follows such a value was written after it
             return self._join.left
         if len(self._misses) == REMEMBERED_MISSES:
             self._misses.clear()
@@ -112,8 +113,8 @@ class TableJoin(JoinOperator):
         if "row-after-value" not in self._tally.notices:
             self._tally.notice("row-after-value", (
                 f"a row of the key {self._operator.current_key()!r:.60} came after a value of that key had found no row. A table "
-                "join does not join such a value again. To let each value wait for the rows that were written before it, use "
-                "join_table(..., wait_for_table=True). An interval join also waits for later rows"
+                "join does not join such a value again, and this one does not wait for its table; see "
+                "docs/reference/time.md#a-table-that-lags"
             ))
 
     def _handle_timer(self, timer: Timer) -> None:
@@ -127,7 +128,7 @@ class TableJoin(JoinOperator):
         for time, number, value in due:
             self._release(label_of(REVISION_MARK if number >= REVISION_FLAG else 0), value, time)
         if more:  # between two timers the output can leave, and a checkpoint can be cut
-            self._time.set_timer(EVENT_TIME, timer.time if self._join.waits else PENDING, PHASE_NAME)
+            self._time.set_timer(EVENT_TIME, timer.time, PHASE_NAME)
             return
         waiting = self._inputs.between(BEGIN_OF_TIME, END_OF_TIME - 1)
         self._inputs.forget(waiting)
@@ -137,9 +138,9 @@ class TableJoin(JoinOperator):
     def _take_due(self, checkpoint: int) -> tuple[list[tuple[int, int, Any]], bool]:
         """Removes some values whose wait has ended, as the key's timer for a checkpoint has fired. Returns the values with their
         times and numbers, and whether more are due."""
-        if not self._join.waits:
-            return self._waiting.take_some(), self._waiting.first_time() is not None
         values = self._uncovered if checkpoint else self._waiting
+        if not self._waits:
+            return values.take_some(), values.first_time() is not None
         places = due_places(values.places(-SIGN, SIGN), checkpoint, self._task.time.covered)
         count = max(FEWEST_RELEASED, len(places) // 8)  # each part lists all places again
         return values.take_at(places[:count]), len(places) > count

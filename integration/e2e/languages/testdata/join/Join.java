@@ -15,8 +15,8 @@ public class Join {
     public static void main(String[] args) throws Exception {
         var env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
         var join = read(env, "orders", System.getenv("ORDERS")).joinTable(read(env, "rows", System.getenv("ROWS")));
-        if (Boolean.parseBoolean(System.getenv("WAITS"))) {
-            join.waitForTable();
+        if (!Boolean.parseBoolean(System.getenv("WAITS"))) {
+            join.waitForTable(false);
         }
         var records = KafkaRecordSerializationSchema.<String>builder().setTopic(System.getenv("JOINED"))
                 .setValueSerializationSchema(new SimpleStringSchema()).build();

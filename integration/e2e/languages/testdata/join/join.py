@@ -11,6 +11,6 @@ def key(record: str) -> str:
 env = hf.StreamExecutionEnvironment().enable_exactly_once()
 kafka = {"bootstrap.servers": environ["KAFKA"]}
 orders, rows = (env.from_source(hf.KafkaSource(environ[name.upper()], kafka), uid=name).key_by(key) for name in ("orders", "rows"))
-joined = orders.join_table(rows, lambda order, row: f"{order} {row}", uid="join", wait_for_table=environ["WAITS"] == "true")
+joined = orders.join_table(rows, lambda order, row: f"{order} {row}", uid="join", wait_for_table=None if environ["WAITS"] == "true" else False)
 joined.sink_to(hf.KafkaSink(environ["JOINED"], kafka), uid="joined")
 env.execute(environ["JOB"])

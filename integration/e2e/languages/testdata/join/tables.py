@@ -18,6 +18,6 @@ if "DATABASE" in environ:
     rows = env.from_source(hf.PostgresSource(environ["DATABASE"], "rows", password="${env:HOLDFAST_SECRET_PG}"), Row, uid="rows")
 else:
     rows = env.from_source(hf.FileSource(environ["DIRECTORY"], hf.Json(), watch="2 s"), Row, uid="rows").key_by(lambda row: row.key)
-joined = orders.join_table(rows, lambda order, row: f"{order} {row.record}", uid="join", wait_for_table=True)
+joined = orders.join_table(rows, lambda order, row: f"{order} {row.record}", uid="join")
 joined.sink_to(hf.KafkaSink(environ["JOINED"], kafka), uid="joined")
 env.execute(environ["JOB"])

@@ -25,6 +25,7 @@ public final class JoinedStreams<A, B> {
     /** If the right stream consists of database changes, this field holds that stream. Otherwise it is null. */
     private DataStream<Change<B>> changes;
     private FilterFunction<B> deletes;
+    private boolean waitIsSet;
     private boolean lowerExclusive;
     private boolean upperExclusive;
 
@@ -113,14 +114,20 @@ public final class JoinedStreams<A, B> {
     }
 
     /**
-     * Lets each value of a table join see at least the rows that were written before the value was read. Without this option, a
-     * value can overtake such a row. The value waits in state for one or two checkpoints, and longer while the table's source lags.
+     * Has the job refused if the table join cannot wait for its table. By default each value waits if it can, for one or two
+     * checkpoints and longer while the table's source lags. It then sees at least the rows that were written before it was read.
      */
     public JoinedStreams<A, B> waitForTable() {
+        return waitForTable(true);
+    }
+
+    /** With false, values wait only at a start, and can later overtake a row that was written before them. */
+    public JoinedStreams<A, B> waitForTable(boolean waits) {
         if (join.getKind() != JoinKind.JOIN_KIND_TABLE) {
             throw new IllegalArgumentException("waitForTable is for joinTable, since other joins wait for the watermark");
         }
-        join.setWaitsForTable(true);
+        join.setWaitsForTable(waits);
+        waitIsSet = true;
         return this;
     }
 
@@ -165,6 +172,7 @@ public final class JoinedStreams<A, B> {
             throw new IllegalArgumentException("the lower bound of an interval is above the upper one: " + lower + " > " + upper + " ms");
         }
         return join.clone().setLowerMs(lower).setUpperMs(upper)
+                .setMayWaitForTable(join.getKind() == JoinKind.JOIN_KIND_TABLE && !waitIsSet)
                 .setLeftType(left.type.name()).setRightType(changes != null ? "json" : right.type.name()).build();
     }
 

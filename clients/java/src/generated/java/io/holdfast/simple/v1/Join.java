@@ -196,6 +196,18 @@ public  final class Join extends
   private void clearWaitsForTable() {
     waitsForTable_ = false;
   }
+  public static final int MAY_WAIT_FOR_TABLE_FIELD_NUMBER = 12;
+  private boolean mayWaitForTable_;
+  @java.lang.Override
+  public boolean getMayWaitForTable() {
+    return mayWaitForTable_;
+  }
+  private void setMayWaitForTable(boolean value) {
+    mayWaitForTable_ = value;
+  }
+  private void clearMayWaitForTable() {
+    mayWaitForTable_ = false;
+  }
   public static io.holdfast.simple.v1.Join parseFrom(
       java.nio.ByteBuffer data)
       throws com.google.protobuf.InvalidProtocolBufferException {
@@ -484,6 +496,20 @@ public  final class Join extends
       instance.clearWaitsForTable();
       return this;
     }
+    @java.lang.Override
+    public boolean getMayWaitForTable() {
+      return instance.getMayWaitForTable();
+    }
+    public Builder setMayWaitForTable(boolean value) {
+      copyOnWrite();
+      instance.setMayWaitForTable(value);
+      return this;
+    }
+    public Builder clearMayWaitForTable() {
+      copyOnWrite();
+      instance.clearMayWaitForTable();
+      return this;
+    }
   }
   @java.lang.Override
   @java.lang.SuppressWarnings({"ThrowNull"})
@@ -511,11 +537,12 @@ public  final class Join extends
             "allowedLatenessMs_",
             "rightOuter_",
             "waitsForTable_",
+            "mayWaitForTable_",
           };
           java.lang.String info =
-              "\u0000\u000b\u0000\u0001\u0001\u000b\u000b\u0000\u0000\u0000\u0001\f\u0002\u0007" +
-              "\u0003\u0208\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003" +
-              "\n\u0007\u000b\u0007";
+              "\u0000\f\u0000\u0001\u0001\f\f\u0000\u0000\u0000\u0001\f\u0002\u0007\u0003\u0208" +
+              "\u0004\u0208\u0005\u1009\u0000\u0006\u0002\u0007\u0002\b\u0007\t\u0003\n\u0007\u000b" +
+              "\u0007\f\u0007";
           return newMessageInfo(DEFAULT_INSTANCE, info, objects);
       }
       case GET_DEFAULT_INSTANCE: {

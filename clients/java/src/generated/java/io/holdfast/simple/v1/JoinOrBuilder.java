@@ -23,4 +23,5 @@ public interface JoinOrBuilder extends
   long getAllowedLatenessMs();
   boolean getRightOuter();
   boolean getWaitsForTable();
+  boolean getMayWaitForTable();
 }
