@@ -15,8 +15,8 @@ import (
 //
 // JSON is several times faster than json.Unmarshal. Struct tags and UnmarshalJSON methods apply as usual, but names, numbers and nulls
 // are read as in a file (docs/reference/formats.md): "amountCents" fills the field "amount_cents", and "4" or 4.0 an integer. A number
-// without a declared type is a float64, but an integer beyond 2^53 is a json.Number. A number that is null or absent is an error, unless
-// its field is a pointer, or has the option omitempty or omitzero. For a tombstone, JSON returns [ErrTombstone].
+// without a declared type is a float64, but an integer beyond 2^53 is a json.Number. A number or a boolean that is null or absent is an error,
+// unless its field is a pointer, or has the option omitempty or omitzero. For a tombstone, JSON returns [ErrTombstone].
 func JSON[T any](r Record) (v T, err error) {
 	if isTombstone[T](r.Value) {
 		return v, ErrTombstone

@@ -52,7 +52,8 @@ const (
 
 var plainName = regexp.MustCompile(`^[\w -]+$`)
 
-// newFlat returns nil unless t is a struct whose fields all have a flatKind. With needsNumbers, each number without omitempty is needed.
+// newFlat returns nil unless t is a struct whose fields all have a flatKind. With needsNumbers, each number or boolean without
+// omitempty is needed.
 func newFlat(t reflect.Type, needsNumbers bool) *flatStruct {
 	if t.Kind() != reflect.Struct || HasMethods(t) {
 		return nil
@@ -71,7 +72,7 @@ func newFlat(t reflect.Type, needsNumbers bool) *flatStruct {
 			return nil
 		}
 		field := flatField{name: name, label: `"` + name + `":`, kind: kind, omitEmpty: options != "", offset: f.Offset}
-		field.needed = needsNumbers && !field.omitEmpty && (kind == flatInt32 || kind == flatInt64 || kind == flatFloat)
+		field.needed = needsNumbers && !field.omitEmpty && (kind == flatInt32 || kind == flatInt64 || kind == flatFloat || kind == flatBool)
 		if field.needed {
 			s.needed |= 1 << len(s.fields)
 			s.needsLater = s.needsLater || len(s.fields) >= 64

@@ -7,7 +7,7 @@ import (
 )
 
 // DecodeFlat is like Decode, but only for a flat struct, which must be empty. For any other type or text it returns false, and may have
-// set some fields. It also does so if a number without the option omitempty is null or absent.
+// set some fields. It also does so if a number or a boolean without the option omitempty is null or absent.
 func DecodeFlat[T any](b []byte, v *T) bool {
 	return traitsOf[T]().flatRow.tryDecode(b, unsafe.Pointer(v))
 }

@@ -7,9 +7,9 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-const noNumber = "expected a number, but it is null or absent; check the name, or make the field a pointer, or give it the option omitempty to read 0"
+const noNumber = "expected a value, but it is null or absent; check the name, or make the field a pointer, or give it the option omitempty to read 0 or false"
 
-// `needs` knows the numbers of a type that a row must have, because they would otherwise be read as 0.
+// `needs` knows the numbers of a type that a row must have, because they would otherwise be read as 0. Booleans count as numbers here.
 type needs struct {
 	isNumber bool
 	// `element` is set for a pointer, a slice, an array or a map.
@@ -31,7 +31,7 @@ func needsOf(t reflect.Type, known map[reflect.Type]*needs) *needs {
 	known[t] = n
 	switch kind, zero := t.Kind(), reflect.Zero(t); {
 	case kind != reflect.Pointer && (decodesItself(t) || isBytes(t) || isSQLNull(t)):
-	case zero.CanInt() || zero.CanUint() || zero.CanFloat():
+	case zero.CanInt() || zero.CanUint() || zero.CanFloat() || kind == reflect.Bool:
 		n.isNumber = true
 	case kind == reflect.Pointer || kind == reflect.Slice || kind == reflect.Array || isTextMap(zero):
 		n.element = needsOf(t.Elem(), known)

@@ -37,6 +37,11 @@ func TestDecode_FailsANumberThatIsNullOrAbsent(t *testing.T) {
 	} {
 		expectLack[nested](t, row, want)
 	}
+	for range watchedRows + 1 {
+		for row, want := range map[string]string{`{"Paid":false}`: "", `{"Paid":null}`: "Paid", `{}`: "Paid"} {
+			expectLack[struct{ Paid bool }](t, row, want)
+		}
+	}
 	if _, err := DecodePartial[flat]([]byte(`{"id":null}`)); err != nil {
 		t.Errorf("a partial row: %v", err)
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/holdfast-io/holdfast/internal/rows"
 )
 
-// Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits. A number that is null or
-// absent is an error, unless its field is a pointer or has the option omitempty or omitzero.
+// Decode decodes a row into a T. In a map[string]any, numbers become json.Number, so that they lose no digits. A number or a boolean that is
+// null or absent is an error, unless its field is a pointer or has the option omitempty or omitzero.
 func Decode[T any](row []byte) (v T, err error) {
 	err = DecodeInto(row, &v)
 	return v, err

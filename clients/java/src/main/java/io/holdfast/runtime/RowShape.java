@@ -112,7 +112,7 @@ public final class RowShape {
     private static boolean isNeeded(Field field, Part part) {
         Class<?> type = field.getType();
         JsonInclude included = field.getAnnotation(JsonInclude.class);
-        boolean isNumber = type.isPrimitive() && type != boolean.class && type != char.class;
+        boolean isNumber = type.isPrimitive() && type != char.class; // a boolean counts as one
         return (included == null || included.value() != JsonInclude.Include.NON_DEFAULT) && part != ANY
                 && (isNumber || part.names != null || part.element != null && (part.element.names != null || part.element.element != null));
     }
@@ -128,7 +128,7 @@ public final class RowShape {
             String name = findZero(root, value, Rows.MAPPER.readTree(row, at, length));
             if (name != null) {
                 throw new Rows.MismatchException("the field " + name + " is absent, but has a primitive type; check its name, or give it "
-                        + "a boxed type, or @JsonInclude(NON_DEFAULT) to read 0", null);
+                        + "a boxed type, or @JsonInclude(NON_DEFAULT) to read 0 or false", null);
             }
         }
         return value;
@@ -144,8 +144,9 @@ public final class RowShape {
         for (Map.Entry<String, Field> field : part.needed.entrySet()) {
             Object content = value == null ? null : contentOf(field.getValue(), value);
             String name = field.getKey();
-            if (content instanceof Number number) {
-                if (number.doubleValue() == 0 && !json.has(name)) {
+            if (content instanceof Number || content instanceof Boolean) {
+                boolean isZero = content instanceof Number number ? number.doubleValue() == 0 : content.equals(false);
+                if (isZero && !json.has(name)) {
                     return name;
                 }
             } else if (content != null && (json.isMissingNode() || json.has(name))) {

@@ -272,7 +272,7 @@ final class QuickJson {
         private final Class<?> type;
         private final Member[] members;
         private final FieldArrays fields;
-        /** Has a bit for each primitive number that is 0 by default. */
+        /** Has a bit for each primitive that is 0 or false by default. */
         private final long needed;
 
         Bean(Class<?> type, Member[] members, FieldArrays fields) {
@@ -281,7 +281,7 @@ final class QuickJson {
             this.fields = fields;
             long[] none = new long[members.length];
             long[] defaults = type.isRecord() ? none : take(make(0, none, new Object[members.length])).numbers;
-            needed = Arrays.stream(members).filter(member -> member.kind != Kind.OTHER && member.kind != Kind.BOOLEAN)
+            needed = Arrays.stream(members).filter(member -> member.kind != Kind.OTHER)
                     .filter(member -> defaults[member.index] == 0).mapToLong(member -> 1L << member.index).sum();
         }
 

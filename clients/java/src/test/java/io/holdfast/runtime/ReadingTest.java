@@ -124,7 +124,7 @@ class ReadingTest {
         int bags = 1;
         @JsonInclude(JsonInclude.Include.NON_DEFAULT)
         double tip;
-        boolean paid;
+        boolean paid = true;
         List<Basket> inner;
     }
 
@@ -138,6 +138,15 @@ class ReadingTest {
                 String refusal = assertThrows(IOException.class, () -> schema.deserialize(bytes(lacking))).getMessage();
                 assertTrue(refusal.contains("cents is absent"), refusal);
             }
+        }
+    }
+
+    @Test
+    void anAbsentBooleanFails() throws IOException {
+        record Bill(long id, boolean paid) {}
+        for (var schema : List.of(new JsonDeserializationSchema<>(Bill.class), new RowDeserializationSchema<>(Bill.class))) {
+            assertEquals(new Bill(1, false), schema.deserialize(bytes("{'id':1,'paid':false}")));
+            assertThrows(IOException.class, () -> schema.deserialize(bytes("{'id':1}")));
         }
     }
 

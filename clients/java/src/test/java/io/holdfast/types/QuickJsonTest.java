@@ -128,7 +128,7 @@ class QuickJsonTest {
     @Test
     void aRecordStandsOnlyForWhatItSays() throws IOException {
         String json = "{\"id\":0,\"text\":\"t\", \"number\":1,\"rating\":0.0,\"tags\":[\"a\",null],"
-                + "\"lines\":[{\"count\":2,\"price\":0.0},null]}";
+                + "\"open\":false,\"lines\":[{\"count\":2,\"price\":0.0},null]}";
         assertTrue(standsFor(json, order -> order.cache = 1));
         assertTrue(standsFor(json, order -> order.lines.set(0, new Line(null, 2, 0, null))));
         List<Consumer<Order>> changes = List.of(order -> order.id = 1, order -> order.number = 2, order -> order.open = true,
@@ -139,8 +139,9 @@ class QuickJsonTest {
         for (int i = 0; i < changes.size(); i++) {
             assertFalse(standsFor(json, changes.get(i)), "change " + i);
         }
-        assertFalse(standsFor("{\"id\":0,\"number\":1}", order -> { }), "the constructor has set the text");
-        assertFalse(standsFor("{\"id\":0,\"text\":\"t\",\"number\":1,\"secret\":1}", order -> { }), "a member is unknown");
+        assertFalse(standsFor("{\"id\":0,\"open\":false,\"number\":1}", order -> { }), "the constructor has set the text");
+        assertFalse(standsFor("{\"id\":0,\"open\":false,\"text\":\"t\",\"number\":1,\"secret\":1}", order -> { }),
+                "a member is unknown");
         Original base = original(Types.POJO(Base.class), "{\"id\":0}");
         assertFalse(base.encodes(base.value(), Types.ANY), "the type is another");
         assertFalse(base.encodes(new Order(), Types.POJO(Base.class)), "the class is another");
