@@ -156,10 +156,10 @@ func (b *builder) node(n job.Node, in []*stream) *stream {
 	case job.Window:
 		return b.window(n, in[0], check)
 	}
-	return b.guarded(n, join(n, in, check))
+	return b.guarded(n, b.join(n, in, check))
 }
 
-func join(n job.Node, in []*stream, check checker) *stream {
+func (b *builder) join(n job.Node, in []*stream, check checker) *stream {
 	pair := func(left item, right *item) (item, error) {
 		it := item{left.Key, left.Tag + "+none", left.N * 31 % 1000}
 		if right != nil {
@@ -190,6 +190,9 @@ func join(n job.Node, in []*stream, check checker) *stream {
 		}
 		return holdfast.TableRow[string, item]{Key: it.Key, Value: &it}, nil
 	})
+	if n.Kind == job.TableJoin && !b.job.Bare { // only a bare case has rows that race with values
+		return holdfast.TableJoinWithoutWaiting(byKey(in[0]), rows, n.ID, how)
+	}
 	if n.Kind == job.TableJoin {
 		return holdfast.TableJoin(byKey(in[0]), rows, n.ID, how)
 	}

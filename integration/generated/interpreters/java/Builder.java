@@ -14,9 +14,12 @@ final class Builder {
     private final java.util.function.Function<Node, SingleOutputStreamOperator<Item>> source;
     private final BiConsumer<Node, SingleOutputStreamOperator<Item>> setPolicy;
     private DataStream<String> lines;
+    /** Only a bare case has rows that race with values, so the table joins of other cases do not wait. */
+    private final boolean bare;
 
-    Builder(java.util.function.Function<Node, SingleOutputStreamOperator<Item>> source,
+    Builder(boolean bare, java.util.function.Function<Node, SingleOutputStreamOperator<Item>> source,
             BiConsumer<Node, SingleOutputStreamOperator<Item>> setPolicy) {
+        this.bare = bare;
         this.source = source;
         this.setPolicy = setPolicy;
     }
@@ -82,13 +85,16 @@ final class Builder {
         };
     }
 
-    private static JoinedStreams<Item, Item> join(Node node, KeyedStream<Item, String> first, KeyedStream<Item, String> second) {
+    private JoinedStreams<Item, Item> join(Node node, KeyedStream<Item, String> first, KeyedStream<Item, String> second) {
         JoinedStreams<Item, Item> joined = switch (node.kind) {
             case "windowJoin" -> first.join(second).window(assigner(node));
             case "intervalJoin" -> first.intervalJoin(second).between(ms(node.lower), ms(node.upper));
             case "tableJoin" -> first.joinTable(second).deleteWhere(row -> row.n == Node.TOMBSTONE);
             default -> first.joinTableAsOf(second).deleteWhere(row -> row.n == Node.TOMBSTONE);
         };
+        if (node.kind.equals("tableJoin") && !bare) {
+            joined.waitForTable(false);
+        }
         return node.full ? joined.fullOuter() : node.left ? joined.leftOuter() : joined;
     }
 

@@ -100,7 +100,8 @@ public final class Interpreter {
         if (request.job.policy != null) {
             env.onRecordError(action(request, request.job.policy));
         }
-        Builder builder = new Builder(node -> source(env, request, node), (node, stream) -> stream.onRecordError(action(request, node.policy)));
+        Builder builder = new Builder(request.job.bare, node -> source(env, request, node),
+                (node, stream) -> stream.onRecordError(action(request, node.policy)));
         DataStream<String> lines = builder.build(request.job.nodes);
         Table table = request.table;
         if (table != null) {
@@ -120,7 +121,7 @@ public final class Interpreter {
                 test.env().enableStrictTime();
             }
             Map<String, StreamTest.Input<String>> inputs = new HashMap<>();
-            Builder builder = new Builder(node -> inputs.computeIfAbsent(node.id, id -> test.input()).stream().flatMap(node::decode), null);
+            Builder builder = new Builder(false, node -> inputs.computeIfAbsent(node.id, id -> test.input()).stream().flatMap(node::decode), null);
             DataStream<String> all = builder.build(request.job.nodes);
             List<String> lines = test.output(request.job.table ? all.finalResults().uid("final") : all);
             for (Step step : request.steps) {

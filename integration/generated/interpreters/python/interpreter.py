@@ -251,6 +251,7 @@ class Builder:
     def __init__(self, job: dict[str, Any], letters: hf.KafkaSink | None = None) -> None:
         self.nodes = [Node(inputs=node.pop("in", []), padding=job.get("padding", 0), **node) for node in job["nodes"]]
         self.letters = letters
+        self.waits = None if job.get("bare") else False  # only a bare case has rows that race with values
         self.lines: list[hf.DataStream] = []
 
     def build(self, source: Callable[[Node], hf.DataStream]) -> hf.DataStream:
@@ -316,7 +317,8 @@ class Builder:
                 joined = by_key(first).interval_join(by_key(second), how)
                 return joined.between(ms(node.lower), ms(node.upper)).process(node.pair, uid=node.id)
         rows = second.map(lambda item: (item.key, None if item.n == TOMBSTONE else item), uid=f"{node.id}-rows")
-        return by_key(first).join_table(rows, node.pair, how, as_of=node.kind == "asOfJoin", row_type=Item, uid=node.id)
+        as_of = node.kind == "asOfJoin"
+        return by_key(first).join_table(rows, node.pair, how, as_of=as_of, row_type=Item, uid=node.id, wait_for_table=self.waits)
 
     def window(self, node: Node, keyed: hf.KeyedStream, late: hf.OutputTag | None) -> hf.DataStream:
         if node.aggregate == "named" and not node.count:

@@ -249,12 +249,13 @@ class Builder {
   }
 
   #join(node: Node, first: hf.KeyedStream<string, Item>, second: hf.KeyedStream<string, Item>): hf.Stream<Item> {
+    const waitForTable = this.request.job.bare ? undefined : false // only a bare case has rows that race with values
     const how: hf.JoinOptions<Item> =
       node.kind === "windowJoin"
         ? { uid: node.id, window: windowsOf(node) }
         : node.kind === "intervalJoin"
           ? { uid: node.id, between: [node.lower, node.upper] }
-          : { uid: node.id, table: node.kind === "asOfJoin" ? "as-of" : "newest", deletes: (row) => row.n === TOMBSTONE }
+          : { uid: node.id, table: node.kind === "asOfJoin" ? "as-of" : "newest", waitForTable, deletes: (row) => row.n === TOMBSTONE }
     const pair = ({ key, left, right }: { key: string | null; left?: Item; right?: Item }): Item => {
       const n = ((left?.n ?? 0) * 31 + (right?.n ?? 0)) % 1000
       check(node, n)
