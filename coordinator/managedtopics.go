@@ -115,8 +115,8 @@ func (m *Machine) continueTopics(j, from jobState) {
 // TopicDeletion lists the managed topics of a job that are to be deleted. The node that deletes the topics reports the deletion
 // with FilesDeleted.
 type TopicDeletion struct {
-	JobID string
-	Sinks []*holdfastv1.SinkSpec
+	JobID, JobName string
+	Sinks          []*holdfastv1.SinkSpec
 	// Created lists the topics that the job created. No other topic of the sinks may be deleted.
 	Created []*holdfastv1.CreatedTopic
 }
@@ -127,7 +127,7 @@ func (view *View) TopicDeletions() (out []TopicDeletion) {
 		if !j.DeleteTopics {
 			continue // the common case; this runs twenty times a second
 		}
-		d := TopicDeletion{JobID: j.JobId, Created: slices.Clone(j.CreatedTopics)}
+		d := TopicDeletion{JobID: j.JobId, JobName: j.Spec.Name, Created: slices.Clone(j.CreatedTopics)}
 		for _, s := range managedTopics(j) {
 			d.Sinks = append(d.Sinks, proto.CloneOf(s))
 		}

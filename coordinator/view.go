@@ -190,6 +190,7 @@ func (view *View) AssignFrame(id uint64) *holdfastv1.Assign {
 	a.KeyTypes = view.keyTypesOf(ref)
 	describeTime(a, j, v)
 	a.Lanes = a.Withdrawals
+	a.StartsAtEnd = hasSource(v) && view.restartsAtEnd(j, v.OperatorUid)
 	for _, r := range st.FailedRecords {
 		a.FailedRecords = append(a.FailedRecords, proto.CloneOf(r))
 	}

@@ -21,6 +21,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -173,7 +174,7 @@ func (l *logText) has(text string) bool {
 // fakeKafka has some topics, and produces to the first partition.
 func fakeKafka(t *testing.T, topics ...string) (brokers []string, put func(topic string, values ...string)) {
 	t.Helper()
-	k, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(2, topics...))
+	k, err := fakekafka.New(kfake.NumBrokers(2), kfake.SeedTopics(2, topics...))
 	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(k.ListenAddrs()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))

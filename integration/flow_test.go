@@ -26,6 +26,7 @@ func TestFlow_NamesTheSlowOperator(t *testing.T) {
 	c := harness.InProcess(t, harness.Options{})
 	env := holdfast.GetExecutionEnvironment(holdfast.WithAddresses(c.Addresses()...), holdfast.WithLogger(slog.New(slog.NewTextHandler(t.Output(), nil))))
 	env.SetParallelism(2)
+	env.DisableCheckpointing()
 	parcels := holdfast.FromSource(env, "parcels", datagen.NewSource(datagen.Options{Splits: 2}), func(r holdfast.Record) (parcel, error) {
 		key := fmt.Sprintf("k%d", r.Offset%100)
 		if r.Offset%2 == 0 {

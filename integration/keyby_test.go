@@ -129,6 +129,8 @@ func TestGraph_CountsOverSeveralOperators(t *testing.T) {
 			env.SetParallelism(2)
 			if interval > 0 {
 				env.EnableCheckpointing(interval)
+			} else {
+				env.DisableCheckpointing()
 			}
 			events := holdfast.FromSource(env, "events", datagen.NewSource(datagen.Options{Splits: 2, Records: records}), func(r holdfast.Record) (event, error) {
 				return event{fmt.Sprintf("k%d", r.Offset%5), time.UnixMilli(r.Offset).UTC()}, nil

@@ -20,6 +20,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -45,7 +46,7 @@ type timed struct {
 
 func newTimed(t *testing.T, partitions int32, strategy holdfast.WatermarkStrategy[int64]) *timed {
 	t.Helper()
-	k, err := kfake.NewCluster(kfake.NumBrokers(2), kfake.SeedTopics(partitions, "times"))
+	k, err := fakekafka.New(kfake.NumBrokers(2), kfake.SeedTopics(partitions, "times"))
 	require.NoError(t, err)
 	t.Cleanup(k.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(k.ListenAddrs()...), kgo.DefaultProduceTopic("times"), kgo.RecordPartitioner(kgo.ManualPartitioner()))

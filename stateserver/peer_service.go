@@ -71,6 +71,12 @@ func (p *peerService) Exchange(stream internalv1.PeerService_ExchangeServer) err
 	return p.s.exchange.Serve(stream)
 }
 
+// KeepLogins implements internalv1.PeerServiceServer.
+func (p *peerService) KeepLogins(_ context.Context, r *internalv1.KeepLoginsRequest) (*internalv1.KeepLoginsResponse, error) {
+	p.s.admin.KeepLogins(r.GetLent())
+	return &internalv1.KeepLoginsResponse{}, nil
+}
+
 // CheckDirectory implements internalv1.PeerServiceServer.
 func (p *peerService) CheckDirectory(ctx context.Context, r *internalv1.CheckDirectoryRequest) (*internalv1.CheckDirectoryResponse, error) {
 	return p.s.admin.CheckDirectory(ctx, r)

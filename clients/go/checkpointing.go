@@ -94,7 +94,7 @@ func (m CheckpointingMode) proto() holdfastv1.CheckpointMode {
 	return holdfastv1.CheckpointMode_CHECKPOINT_MODE_EXACTLY_ONCE
 }
 
-// EnableCheckpointing starts a checkpoint every interval. If no mode is given, execution.checkpointing.mode applies, which is
+// EnableCheckpointing starts a checkpoint every interval, instead of every second. If no mode is given, execution.checkpointing.mode applies, which is
 // [ExactlyOnce] by default.
 func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration, mode ...CheckpointingMode) {
 	if interval < time.Millisecond {
@@ -107,11 +107,14 @@ func (e *StreamExecutionEnvironment) EnableCheckpointing(interval time.Duration,
 	}
 }
 
-// EnableExactlyOnce makes the job exactly-once from end to end; it sets pipeline.exactly-once. The job takes a checkpoint every
-// second, Kafka sources start at the earliest offsets, and Kafka sinks write exactly once. Call it at any time before Execute.
-//
-// These are defaults: an interval, a start or a guarantee that the program sets stays. The job's first log lines say what each sink
-// guarantees.
+// DisableCheckpointing turns checkpoints off, unless a connector or a query needs them. A restart then loses the records that arrive
+// meanwhile.
+func (e *StreamExecutionEnvironment) DisableCheckpointing() {
+	e.job.Checkpoint.IntervalMs, e.job.LeavesCheckpoints, e.job.ExactlyOnce = 0, true, false
+}
+
+// EnableExactlyOnce sets pipeline.exactly-once. A job is exactly-once by default, so the call matters only after the program has
+// chosen Flink's rules, or if the configuration disables checkpoints. An interval, a start or a guarantee that the program sets stays.
 func (e *StreamExecutionEnvironment) EnableExactlyOnce() { e.job.ExactlyOnce = true }
 
 // SetCheckpointTimeout sets how long a checkpoint may take before it is aborted. The default is 10 minutes.

@@ -3,7 +3,6 @@
 // A program builds a job and executes it. This job counts words, and its counts survive any crash:
 //
 //	env := holdfast.GetExecutionEnvironment()
-//	env.EnableExactlyOnce()
 //	words := holdfast.FromSource(env, "words", source, holdfast.SimpleStringSchema)
 //	byWord := holdfast.KeyBy(words, func(word string) string { return word })
 //	holdfast.MapWithState(byWord, "count", func(word string, count *int64) (string, error) {

@@ -2,6 +2,7 @@ package holdfast
 
 import (
 	"log/slog"
+	"strings"
 	"testing"
 	"time"
 
@@ -33,10 +34,16 @@ func copyingJob(t *testing.T, from source.Source, to sink.Sink, set func(*Stream
 // ownSource is a source of the user that embeds a Kafka source.
 type ownSource struct{ *kafka.Source }
 
-func TestExactlyOnce_ChangesOnlyDefaults(t *testing.T) {
+// ownSink is a sink of the user that embeds a Kafka sink.
+type ownSink struct{ *kafka.Sink }
+
+func TestExactlyOnce_IsTheDefault(t *testing.T) {
 	const once, none = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE, holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE
 	in, out := kafka.NewSource("in", nowhere), kafka.NewSink("out", nowhere)
 	latest := kafka.NewSource("in", kafka.Properties{"bootstrap.servers": "127.0.0.1:1", "auto.offset.reset": "latest"})
+	forgetful := kafka.NewSource("in", kafka.Properties{"bootstrap.servers": "127.0.0.1:1", "auto.offset.reset": "latest", "enable.auto.commit": "false"})
+	const twice = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE
+	nothing := func(*StreamExecutionEnvironment) {}
 	on := (*StreamExecutionEnvironment).EnableExactlyOnce
 	for _, c := range []struct {
 		name      string
@@ -48,10 +55,16 @@ func TestExactlyOnce_ChangesOnlyDefaults(t *testing.T) {
 		guarantee holdfastv1.DeliveryGuarantee
 	}{
 		{"on", in, out, on, 1000, "earliest", once},
-		{"off, with the same connectors", in, out, func(*StreamExecutionEnvironment) {}, 0, "latest", none},
+		{"no setting", in, out, nothing, 1000, "earliest", once},
+		{"disabled, with the same connectors", in, out, (*StreamExecutionEnvironment).DisableCheckpointing, 0, "latest", none},
+		{"latest", latest, out, nothing, 1000, "latest", once},
+		{"Flink's rules", forgetful, out, nothing, 0, "latest", none},
+		{"Flink's rules, and on", forgetful, out, on, 1000, "latest", once},
+		{"Flink's rules, and a mode", forgetful, out, func(e *StreamExecutionEnvironment) { e.EnableCheckpointing(time.Minute, AtLeastOnce) }, 60_000, "latest", twice},
+		{"a sink of the user", in, ownSink{out}, nothing, 1000, "earliest", twice},
 		{"on the nodes", in.OnNodes(), out, on, 1000, "earliest", once},
 		{"explicit settings", latest, out.WithDeliveryGuarantee(sink.None), on, 1000, "latest", none},
-		{"a source of the user", ownSource{in}, out, on, 1000, "latest", once},
+		{"a source of the user", ownSource{kafka.NewSource("in", nowhere)}, out, nothing, 1000, "earliest", once},
 		{"an interval", in, out, func(e *StreamExecutionEnvironment) {
 			e.EnableCheckpointing(time.Minute)
 			e.EnableExactlyOnce()
@@ -65,8 +78,7 @@ func TestExactlyOnce_ChangesOnlyDefaults(t *testing.T) {
 	}
 }
 
-func TestExactlyOnce_FromTheConfigurationAndForDeadLetters(t *testing.T) {
-	t.Setenv("HOLDFAST_PIPELINE_EXACTLY_ONCE", "true")
+func TestExactlyOnce_ForDeadLetters(t *testing.T) {
 	const want = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 	for _, action := range []RecordErrorAction{DeadLetter(kafka.NewSink("failed", nowhere)), DeadLetterTopic("failed")} {
 		_, operators := copyingJob(t, kafka.NewSource("in", nowhere), kafka.NewSink("out", nowhere), func(e *StreamExecutionEnvironment) { e.OnRecordError(action) })
@@ -76,18 +88,24 @@ func TestExactlyOnce_FromTheConfigurationAndForDeadLetters(t *testing.T) {
 	}
 }
 
-func TestDeadLetterTopic_HasTheGuaranteeOfTheSinks(t *testing.T) {
-	for guarantee, want := range map[sink.DeliveryGuarantee]holdfastv1.DeliveryGuarantee{
-		sink.ExactlyOnce: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE,
-		sink.AtLeastOnce: holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE,
+func TestExactlyOnce_FromTheConfiguration(t *testing.T) {
+	for variable, want := range map[string]holdfastv1.DeliveryGuarantee{
+		"HOLDFAST_PIPELINE_EXACTLY_ONCE=false":                holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE,
+		"HOLDFAST_EXECUTION_CHECKPOINTING_MODE=AT_LEAST_ONCE": holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE,
+		"HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=0":         holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE,
+		"HOLDFAST_PIPELINE_FLINK_SEMANTICS=true":              holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE,
 	} {
-		to := kafka.NewSink("out", nowhere).WithDeliveryGuarantee(guarantee)
-		_, operators := copyingJob(t, kafka.NewSource("in", nowhere), to, func(e *StreamExecutionEnvironment) {
-			e.EnableCheckpointing(time.Second)
-			e.OnRecordError(DeadLetterTopic("failed"))
+		t.Run(variable, func(t *testing.T) {
+			name, value, _ := strings.Cut(variable, "=")
+			t.Setenv(name, value)
+			_, operators := copyingJob(t, kafka.NewSource("in", nowhere), kafka.NewSink("out", nowhere), func(e *StreamExecutionEnvironment) {
+				e.OnRecordError(DeadLetterTopic("failed"))
+			})
+			for _, uid := range []string{"out", "in-dead-letters"} {
+				if got := operators[uid].GetSink().GetDeliveryGuarantee(); got != want {
+					t.Errorf("%s has %s, want %s", uid, got, want)
+				}
+			}
 		})
-		if got := operators["in-dead-letters"].GetSink().GetDeliveryGuarantee(); got != want {
-			t.Errorf("beside a sink with %s, dead letters have %s, want %s", guarantee, got, want)
-		}
 	}
 }

@@ -24,8 +24,6 @@ func TestLanguages_TableIsTrue(t *testing.T) {
 	brokers := kafka.Properties{"bootstrap.servers": "unused"}
 	_, atLeastOnce := kafka.NewSink("out", brokers).WithFormat(format.JSON()).WithDeliveryGuarantee(sink.AtLeastOnce).Spec()
 	source := kafka.NewSource("in", brokers)
-	spec, err := source.Spec()
-	require.NoError(t, err)
 	ranksInProgram := yesNo(ranksWithoutCluster(t))
 	cells := map[string]string{
 		"60 MiB":                yesNo(declares(t, "../../internal/engine/workingcopy", "Divided")),
@@ -38,7 +36,6 @@ func TestLanguages_TableIsTrue(t *testing.T) {
 		"inside `top`":          ranksInProgram,
 		"generated records":     yesNo(declares(t, "datagen", "^NewSource$")),
 		"files of the program":  yesNo(source.ForNodes() == nil),
-		"no committed offsets":  choose(strings.Contains(spec.Properties["scan.startup.mode"]+spec.Properties["auto.offset.reset"], "earliest"), "earliest", "latest"),
 		"at-least-once":         yesNo(atLeastOnce == nil),
 		"`Prefetch`":            yesNo(declares(t, ".", "^Prefetch$")),
 		"Avro in the program":   yesNo(declares(t, "kafka/decoding", "^NewSource$")),

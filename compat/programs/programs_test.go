@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 )
 
 // TestPrograms compares what each program prints with what it printed with the release. The Python program also runs
@@ -76,7 +77,7 @@ func python(t *testing.T, env []string, directory string) {
 // kafka has topics of one partition each. That with the name words has 300 of them.
 func kafka(t *testing.T, topics ...string) string {
 	t.Helper()
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, topics...))
+	broker, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(1, topics...))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,6 +24,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 )
 
 // topics is the Kafka that the programs read. Its records come in three parts: "before" and "after" of input.txt, and
@@ -71,7 +72,7 @@ func serveTopics(t *testing.T, address string, lines []string) *topics {
 	}
 	slices.Sort(k.ends)
 	// Positions name their topic by its id, which a new broker would choose at random. Kafka 2.7 has no such ids.
-	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, names...), kfake.MaxVersions(kversion.V2_7_0()),
+	kafka, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(1, names...), kfake.MaxVersions(kversion.V2_7_0()),
 		kfake.ListenFn(func(network, _ string) (net.Listener, error) { return net.Listen(network, address) }))
 	if err != nil {
 		t.Fatal(err)

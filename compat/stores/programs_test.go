@@ -19,6 +19,7 @@ import (
 
 	"github.com/holdfast-io/holdfast/compat/internal/check"
 	"github.com/holdfast-io/holdfast/internal/await"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -124,7 +125,7 @@ func (c *cluster) awaitProblem(t *testing.T) {
 // in transactions that are committed.
 func (c *cluster) output(t *testing.T, list string) {
 	c.awaitProblem(t)
-	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "results"),
+	kafka, err := fakekafka.New(kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "results"),
 		kfake.ListenFn(func(network, _ string) (net.Listener, error) { return net.Listen(network, broker) }))
 	if err != nil {
 		t.Fatal(err)

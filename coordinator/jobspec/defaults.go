@@ -113,3 +113,18 @@ func mayBeDefault(s *holdfastv1.JobSpec) bool {
 	}
 	return s.StateBackend.Name == coordinator.RocksDBBackend && checkpointsToFiles(s)
 }
+
+// defaultIntervalMs is the checkpoint interval that the clients give a job which sets none.
+const defaultIntervalMs = 1000
+
+// CheckFirstCheckpoints refuses the default checkpoints for a job that continues one without any, if they would limit its state to what
+// fits into the log. `continued` may be nil.
+func CheckFirstCheckpoints(spec, continued *holdfastv1.JobSpec) *holdfastv1.Error {
+	if continued == nil || continued.GetCheckpoint().GetIntervalMs() > 0 || spec.Checkpoint.IntervalMs != defaultIntervalMs ||
+		spec.StateBackend.Name == coordinator.MemoryBackend || checkpointsToFiles(spec) {
+		return nil
+	}
+	return invalid("checkpoint.directory", "the job has run without checkpoints, and now takes them by default, but the backend "+spec.StateBackend.Name+
+		" needs a directory for them; set execution.checkpointing.dir on the nodes or in the program. To stay without checkpoints, and lose "+
+		"records at each restart, set execution.checkpointing.interval: 0")
+}

@@ -15,8 +15,6 @@ const (
 	exactlyOnce = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE
 )
 
-const enableExactlyOnce = "enable exactly-once (pipeline.exactly-once)"
-
 // limit is one reason why the output of a sink is not simply exactly once.
 type limit struct {
 	level holdfastv1.DeliveryGuarantee
@@ -104,7 +102,7 @@ func writesFor(sink *holdfastv1.SinkSpec, source *holdfastv1.SourceSpec) bool {
 func (f *flow) limits(sink *holdfastv1.Operator) (all []limit) {
 	switch {
 	case f.checkpoint.GetIntervalMs() == 0:
-		return []limit{{mayLose, "checkpoints are off; " + enableExactlyOnce}}
+		return []limit{{mayLose, "checkpoints are off; set execution.checkpointing.interval"}}
 	case f.checkpoint.GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE:
 		all = append(all, limit{mayRepeat, "checkpoints are in the mode AT_LEAST_ONCE; set execution.checkpointing.mode to EXACTLY_ONCE"})
 	}
@@ -144,7 +142,7 @@ func sinkLimits(o *holdfastv1.Operator) []limit {
 	case l.level == mayRepeat:
 		l.text += "give it the guarantee exactly-once"
 	default:
-		l.text += enableExactlyOnce + " and set no guarantee on the sink"
+		l.text += "set no guarantee on the sink, so that it follows the job"
 	}
 	return []limit{l}
 }

@@ -46,14 +46,14 @@ func TestGuarantees_HoldFromEndToEnd(t *testing.T) {
 		want       []string // a line that ends in a space is only the beginning
 	}{
 		"exactly once":   {nil, operators{in, out}, []string{"out: exactly once"}},
-		"no checkpoints": {&holdfastv1.CheckpointConfig{}, operators{in, sink("kafka", "out", none, "in")}, []string{"out: may lose records: checkpoints are off; enable exactly-once (pipeline.exactly-once)"}},
+		"no checkpoints": {&holdfastv1.CheckpointConfig{}, operators{in, sink("kafka", "out", none, "in")}, []string{"out: may lose records: checkpoints are off; set execution.checkpointing.interval"}},
 		"the mode": {
 			&holdfastv1.CheckpointConfig{IntervalMs: 1, Mode: holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE},
 			operators{in, out},
 			[]string{"out: may repeat records: checkpoints are in the mode AT_LEAST_ONCE; "},
 		},
 		"weak sinks": {nil, operators{in, sink("kafka", "a", none, "in"), sink("kafka", "b", atLeast, "in"), sink("own", "c", atLeast, "in"), function("print", "in")}, []string{
-			"a: may lose records: the sink a has no guarantee; enable ", "b: may repeat records: the sink b has the guarantee at-least-once; give it the guarantee exactly-once",
+			"a: may lose records: the sink a has no guarantee; set no ", "b: may repeat records: the sink b has the guarantee at-least-once; give it the guarantee exactly-once",
 			"c: may repeat records: the sink c has the guarantee at-least-once; use a committed sink", "print: may repeat records: the program prints ",
 		}},
 		"only the sources upstream count": {nil, operators{latest, source("filesystem", "files"), out, sink("postgres", "rows", once, "files")}, []string{

@@ -23,7 +23,7 @@ source = hf.KafkaSource(
 )
 table = hf.PostgresSink(environ["DATABASE"], "orders", key="id", password="${env:HOLDFAST_SECRET_PG}")
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 orders = env.from_source(source, Order, uid="orders")
 orders.filter(lambda order: order.status != "draft").sink_to(table, uid="table")
 env.execute("avro-to-postgres")

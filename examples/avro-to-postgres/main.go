@@ -31,7 +31,6 @@ func main() {
 		WithPassword("${env:HOLDFAST_SECRET_PG}")
 
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	orders := holdfast.FromSource(env, "orders", source, holdfast.FromRow[order])
 	placed := holdfast.Filter(orders, "placed", holdfast.FilterOf(isPlaced))
 	holdfast.SinkTo(placed, "table", table, holdfast.ToRow[order])

@@ -24,7 +24,7 @@ kafka = {"bootstrap.servers": environ["KAFKA"]}
 topic = hf.KafkaSource("orders", kafka, format=hf.Json(), event_time="at")
 archive = hf.FileSource("archive", hf.Csv(), event_time="at")
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once().enable_strict_time()
+env = hf.StreamExecutionEnvironment().enable_strict_time()
 old = env.from_source(archive, Order, uid="archive").filter(lambda order: order.at < CUTOVER)
 live = env.from_source(topic, Order, uid="topic").filter(lambda order: order.at >= CUTOVER)
 old.union(live).key_by(lambda order: order.shop).process(daily, uid="daily").print()

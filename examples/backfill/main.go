@@ -33,7 +33,6 @@ func main() {
 	archive := filesystem.NewSource("archive", format.CSV()).WithEventTime("at")
 
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	env.EnableStrictTime()
 	old := holdfast.FromSource(env, "archive", archive, holdfast.FromRow[order])
 	live := holdfast.FromSource(env, "topic", topic, holdfast.FromRow[order])

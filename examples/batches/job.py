@@ -38,7 +38,7 @@ def collect(parcel: Parcel, load: hf.ListState[str], count: hf.ValueState[int], 
         end.set(END_OF_INPUT)
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 parcels = env.from_source(hf.FileSource("parcels.csv", hf.Csv()), Parcel, uid="parcels")
 parcels.key_by(lambda parcel: parcel.warehouse).flat_map(collect, uid="loads").print()
 env.execute("batches")

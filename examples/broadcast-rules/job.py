@@ -48,7 +48,7 @@ class Check(hf.KeyedCoProcessFunction):
         self.waiting.clear()
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 payments = env.from_source(hf.FileSource("payments.csv", hf.Csv(), event_time="at"), Payment, uid="payments")
 rules = env.from_source(hf.FileSource("rules.csv", hf.Csv(), event_time="at"), Rule, uid="rules")
 by_id = payments.key_by(lambda payment: payment.id)

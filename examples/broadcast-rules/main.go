@@ -76,7 +76,6 @@ func read[T any](env *holdfast.StreamExecutionEnvironment, name string) *holdfas
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	payments := read[payment](env, "payments")
 	byID := holdfast.KeyBy(payments, func(p payment) string { return p.ID })
 	holdfast.BroadcastProcess(byID, read[rule](env, "rules"), "check", &check{}).Print()

@@ -29,7 +29,7 @@ async def score(order: Order) -> str:
     return f"{order.id}: risk {await risk_of(order.customer):.2f}"
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 orders = env.from_source(hf.FileSource("orders.csv", hf.Csv()), Order, uid="orders")
 orders.map_async(score, capacity=50, timeout=timedelta(seconds=30), retries=3).print()
 env.execute("call-service")

@@ -16,4 +16,4 @@ const scores = fromFiles({ path: "orders.csv", format: csv(Order) }).mapAsync(
   { capacity: 50, timeout: 30_000, retries: 3 },
 )
 
-await main(scores.print().job({ name: "call-service", exactlyOnce: true }))
+await main(scores.print().job({ name: "call-service" }))

@@ -47,7 +47,6 @@ func score(ctx context.Context, o order) (string, error) {
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	source := filesystem.NewSource("orders.csv", format.CSV())
 	orders := holdfast.FromSource(env, "orders", source, holdfast.FromRow[order])
 	options := holdfast.AsyncOptions{Capacity: 50, Timeout: 30 * time.Second, Retries: 3}

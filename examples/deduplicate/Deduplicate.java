@@ -8,7 +8,7 @@ public class Deduplicate {
     record Event(String id, String action, Instant at) {}
 
     public static void main(String[] args) throws Exception {
-        var env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
+        var env = StreamExecutionEnvironment.getExecutionEnvironment();
         var source = FileSource.of("events.csv", Formats.csv(), Event.class).setEventTime("at");
         env.fromSource(source, WatermarkStrategy.noWatermarks(), "events").uid("events")
                 .keyBy(Event::id)

@@ -12,7 +12,7 @@ class Event:
     at: datetime
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 events = env.from_source(hf.FileSource("events.csv", hf.Csv(), event_time="at"), Event, uid="events")
 unique = events.key_by(lambda event: event.id).distinct(timedelta(hours=24), uid="unique")
 unique.map(lambda event: f"{event.id}: {event.action}").print()

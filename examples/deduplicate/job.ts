@@ -8,4 +8,4 @@ const unique = fromFiles({ path: "events.csv", format: csv(Event), eventTime: { 
   .distinct({ uid: "unique", ttl: 24 * 3_600_000 })
   .map((event) => `${event.id}: ${event.action}`)
 
-await main(unique.print().job({ name: "deduplicate", exactlyOnce: true }))
+await main(unique.print().job({ name: "deduplicate" }))

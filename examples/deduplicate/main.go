@@ -18,7 +18,6 @@ func (e event) String() string { return e.ID + ": " + e.Action }
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	source := filesystem.NewSource("events.csv", format.CSV()).WithEventTime("at")
 	events := holdfast.FromSource(env, "events", source, holdfast.FromRow[event])
 	byID := holdfast.KeyBy(events, func(e event) string { return e.ID })

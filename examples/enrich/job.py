@@ -24,7 +24,7 @@ def enrich(order: Order, customer: Customer | None) -> str:
     return f"{order.id}: {customer.name} ({customer.tier})"
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 kafka = {"bootstrap.servers": environ["KAFKA"]}
 orders = env.from_source(hf.KafkaSource("orders", kafka), hf.JsonDeserializationSchema(Order), uid="orders")
 debezium = hf.KafkaSource("customers", kafka, format=hf.Debezium())

@@ -29,7 +29,6 @@ func enrich(o order, c *customer) (string, error) {
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	properties := kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}
 
 	debezium := kafka.NewSource("customers", properties).WithFormat(format.Debezium(format.JSON()))

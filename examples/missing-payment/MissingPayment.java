@@ -17,7 +17,7 @@ public class MissingPayment {
     }
 
     public static void main(String[] args) throws Exception {
-        var env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
+        var env = StreamExecutionEnvironment.getExecutionEnvironment();
         var orders = read(env, "orders", Order.class).keyBy(Order::id);
         var payments = read(env, "payments", Payment.class).keyBy(Payment::order);
         orders.intervalJoin(payments).between(Duration.ZERO, Duration.ofMinutes(15)).leftOuter()

@@ -24,7 +24,7 @@ def alert(order: Order, payment: Payment | None) -> Iterator[str]:
         yield f"{order.customer} has not paid {order.id} in time"
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 orders = env.from_source(hf.FileSource("orders.csv", hf.Csv(), event_time="at"), Order, uid="orders")
 payments = env.from_source(hf.FileSource("payments.csv", hf.Csv(), event_time="at"), Payment, uid="payments")
 joined = orders.key_by(lambda o: o.id).interval_join(payments.key_by(lambda p: p.order), how="left")

@@ -14,4 +14,4 @@ const alerts = orders
   .filter(({ right: payment }) => !payment)
   .map(({ left: order }) => `${order.customer} has not paid ${order.id} in time`)
 
-await main(alerts.final().print().job({ name: "missing-payment", exactlyOnce: true }))
+await main(alerts.final().print().job({ name: "missing-payment" }))

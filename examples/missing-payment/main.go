@@ -40,7 +40,6 @@ func read[T any](env *holdfast.StreamExecutionEnvironment, name string) *holdfas
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	orders := holdfast.KeyBy(read[order](env, "orders"), func(o order) string { return o.ID })
 	payments := holdfast.KeyBy(read[payment](env, "payments"), func(p payment) string { return p.Order })
 	inTime := holdfast.Interval{Upper: 15 * time.Minute}

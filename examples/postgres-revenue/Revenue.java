@@ -24,7 +24,7 @@ public class Revenue {
     }
 
     public static void main(String[] args) throws Exception {
-        var env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
+        var env = StreamExecutionEnvironment.getExecutionEnvironment();
         var changes = PostgresSource.changes(URL, "customers", Customer.class).setPassword(PASSWORD);
         var customers = env.fromSource(changes, WatermarkStrategy.noWatermarks(), "customers").uid("customers");
         var inserts = PostgresSource.inserts(URL, "orders", Order.class).setPassword(PASSWORD).setEventTime("at");

@@ -37,7 +37,7 @@ def per_day(country: str, window: hf.TimeWindow, cents: int) -> dict[str, object
     return {"day": window.start_time.date(), "country": country, "cents": cents}
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 orders = env.from_source(hf.PostgresSource(URL, "orders", password=PASSWORD, inserts=True, event_time="at"), Order, uid="orders")
 customers = env.from_source(hf.PostgresSource(URL, "customers", password=PASSWORD), Customer, uid="customers")
 sales = orders.key_by(lambda order: order.customer).join_table(customers, locate, how="left", uid="locate").returns(Sale)

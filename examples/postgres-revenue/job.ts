@@ -18,4 +18,4 @@ const revenue = fromPostgres({ ...orders, inserts: true, eventTime: { column: "a
   .map(({ key, start, value }) => ({ day: new Date(start).toISOString().slice(0, 10), country: key, cents: value }))
 
 const table = revenue.toPostgres({ ...database, table: "revenue", key: ["day", "country"] })
-await main(table.job({ name: "revenue", exactlyOnce: true }))
+await main(table.job({ name: "revenue" }))

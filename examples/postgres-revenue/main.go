@@ -36,7 +36,6 @@ func asRow(r holdfast.WindowResult[string, int64]) (revenue, error) {
 
 func main() {
 	env, url := holdfast.GetExecutionEnvironment(), os.Getenv("DATABASE")
-	env.EnableExactlyOnce()
 
 	changes := holdfast.FromSource(env, "customers", postgres.NewSource(url, "customers").WithPassword(secret), holdfast.FromRow[holdfast.Change[customer]])
 	customers := holdfast.ChangesAsTable(changes, "table", func(c customer) int64 { return c.ID })

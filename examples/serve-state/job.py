@@ -53,7 +53,7 @@ if len(sys.argv) != 3:
 host, port = sys.argv[2].split(":")
 Thread(target=ThreadingHTTPServer((host, int(port)), Backend).serve_forever, daemon=True).start()
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()  # a checkpoint every second, so answers are about that fresh
+env = hf.StreamExecutionEnvironment()
 orders = env.from_source(hf.FileSource(sys.argv[1], hf.Csv(), watch=timedelta(seconds=1)), Order, uid="orders")
 orders.key_by(lambda order: order.customer, key_type=int).flat_map(count, uid="customers")
 env.execute("shop")

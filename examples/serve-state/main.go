@@ -53,7 +53,6 @@ func main() {
 	go func() { log.Fatal(serve(os.Args[2])) }()
 
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce() // with a checkpoint every second, so answers are about that fresh
 	source := filesystem.NewSource(os.Args[1], format.CSV()).Watch(time.Second)
 	orders := holdfast.FromSource(env, "orders", source, holdfast.FromRow[order])
 	holdfast.FlatMap(holdfast.KeyBy(orders, func(o order) int64 { return o.Customer }), operator, &count{})

@@ -17,7 +17,7 @@ public class Sessions {
     }
 
     public static void main(String[] args) throws Exception {
-        var env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
+        var env = StreamExecutionEnvironment.getExecutionEnvironment();
         var source = FileSource.of("clicks.csv", Formats.csv(), Click.class).setEventTime("at");
         env.fromSource(source, WatermarkStrategy.noWatermarks(), "clicks").uid("clicks")
                 .keyBy(Click::user)

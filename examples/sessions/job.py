@@ -18,7 +18,7 @@ def describe(user: str, window: hf.TimeWindow, clicks: int) -> str:
     return f"{user} from {window.start_time:%H:%M} to {window.end_time - GAP:%H:%M}, clicks: {clicks}"
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 clicks = env.from_source(hf.FileSource("clicks.csv", hf.Csv(), event_time="at"), Click, uid="clicks")
 clicks.key_by(lambda click: click.user).process(describe, uid="sessions").print()
 env.execute("sessions")

@@ -11,4 +11,4 @@ const sessions = fromFiles({ path: "clicks.csv", format: csv(Click), eventTime: 
   .count()
   .map(({ key, start, end, value }) => `${key} from ${clock(start)} to ${clock(end - gap)}, clicks: ${value}`)
 
-await main(sessions.print().job({ name: "sessions", exactlyOnce: true }))
+await main(sessions.print().job({ name: "sessions" }))

@@ -24,7 +24,6 @@ func describe(s holdfast.WindowResult[string, int64]) (string, error) {
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	source := filesystem.NewSource("clicks.csv", format.CSV()).WithEventTime("at")
 	clicks := holdfast.FromSource(env, "clicks", source, holdfast.FromRow[click])
 	byUser := holdfast.KeyBy(clicks, func(c click) string { return c.User })

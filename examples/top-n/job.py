@@ -29,7 +29,7 @@ def describe(ranked: hf.Ranked[Total]) -> str:
     return f"{ranked.window.start_time:%H:%M} #{ranked.rank} {ranked.value.product}: {ranked.value.sold}"
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 sales = env.from_source(hf.FileSource("sales.csv", hf.Csv(), event_time="at"), Sale, uid="sales")
 totals = sales.key_by(lambda sale: sale.product).process(add_up, uid="totals")
 best = totals.window_all(HOURS).top(3, hf.descending("sold"), hf.ascending("product"), uid="best")

@@ -28,7 +28,6 @@ func describe(r holdfast.Ranked[total]) (string, error) {
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	source := filesystem.NewSource("sales.csv", format.CSV()).WithEventTime("at")
 	sales := holdfast.FromSource(env, "sales", source, holdfast.FromRow[sale])
 

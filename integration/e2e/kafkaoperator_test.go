@@ -77,6 +77,8 @@ func (j kafkaJob) run() error {
 	if j.CheckpointMs > 0 {
 		env.EnableCheckpointing(time.Duration(j.CheckpointMs)*time.Millisecond, holdfast.ExactlyOnce)
 		env.SetTolerableCheckpointFailureNumber(1000)
+	} else {
+		env.DisableCheckpointing()
 	}
 	if j.Backend != "" {
 		env.SetStateBackend(holdfast.NamedStateBackend{Name: j.Backend})

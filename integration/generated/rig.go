@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 )
 
 // Rig is a Kafka and a cluster in this process, on which any number of cases run at a time.
@@ -46,7 +47,7 @@ func NewRig(t testing.TB, nodes int, languages ...string) *Rig {
 		r.commands[language] = Build(t, language)
 	}
 	var err error
-	if r.kafka, err = kfake.NewCluster(kfake.NumBrokers(1)); err != nil {
+	if r.kafka, err = fakekafka.New(kfake.NumBrokers(1)); err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(r.kafka.Close)

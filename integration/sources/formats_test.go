@@ -15,6 +15,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/format"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/internal/rows/registry/registrytest"
 	"github.com/holdfast-io/holdfast/internal/rows/rowstest"
@@ -22,7 +23,7 @@ import (
 
 func TestFormats_FromDebeziumToAvroThatConfluentReads(t *testing.T) {
 	r, registry := newRig(t), registrytest.Start(t)
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "in", "out"))
+	broker, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(1, "in", "out"))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...), kgo.ConsumeTopics("out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))

@@ -20,6 +20,7 @@ import (
 	holdfast "github.com/holdfast-io/holdfast/clients/go"
 	"github.com/holdfast-io/holdfast/clients/go/kafka"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
@@ -29,7 +30,7 @@ func TestKafkaOnNodes_HasAssignersTablesAndDeadLetters(t *testing.T) {
 	secrets := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(secrets, "kafka"), []byte("password"), 0o600))
 	r := newRig(t, func(cfg *daemon.Config) { cfg.SecretsDir = secrets })
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders", "names", "failed"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "password"))
+	broker, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders", "names", "failed"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "user", "password"))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...), kgo.SASL(plain.Auth{User: "user", Pass: "password"}.AsMechanism()), kgo.ConsumeTopics("failed"))
@@ -69,7 +70,7 @@ func TestKafka_ABoundedSourceKeepsItsEnds(t *testing.T) {
 	for _, from := range []string{"the savepoint", "the stopped job"} {
 		t.Run(from, func(t *testing.T) {
 			r := newSerialRig(t)
-			broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "in"))
+			broker, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(1, "in"))
 			require.NoError(t, err)
 			t.Cleanup(broker.Close)
 			client, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...))

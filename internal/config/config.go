@@ -209,7 +209,7 @@ type Job struct {
 	FlushMaxDelay      time.Duration   `key:"state.flush.max-delay" default:"1 s" min:"1 ms" about:"In a job with checkpoints, a process sends changed state to the cluster at each checkpoint, or after five times this delay. Without checkpoints each batch is sent."`
 	Parallelism        uint32          `key:"parallelism.default" default:"1" min:"1" max:"32768" zeroword:"auto" about:"Subtasks of each operator. HOLDFAST_PARALLELISM and the program override it. auto: as many as the processes of the job have slots."`
 	WorkingCopy        flinkunits.Size `key:"state.working-copy.size" default:"128 mb" min:"1 kb" max:"1 tb" about:"State that a slot caches in its process. What was not used for longest is dropped first."`
-	ExactlyOnce        bool            `key:"pipeline.exactly-once" default:"false" about:"Make the job exactly-once from end to end. It takes a checkpoint every second, Kafka sources start at the earliest offset, and Kafka sinks write exactly once. An interval, a start or a guarantee that is set explicitly stays."`
+	ExactlyOnce        bool            `key:"pipeline.exactly-once" default:"true" about:"With false, Kafka sinks that set no guarantee are at-least-once, and their program writes them. Setting it to true also turns checkpoints on in a job that has chosen Flink's rules."`
 	Defaults           string          `key:"pipeline.defaults" default:"0.4.0" values:"0.4.0" instead:"every job has the behaviour of 0.4.0; remove the setting, and for a job of 0.3.0 set sink.partition.values=written on each file sink with partitions" about:"Has no effect. It is accepted so that programs which set it keep running."`
 	ObjectReuse        bool            `key:"pipeline.object-reuse" default:"false" about:"Pass values from function to function without copying them, in Python, Java and TypeScript. This is faster, and safe only if no function changes a value that it has received or put out."`
 	ForwardLogs        bool            `key:"pipeline.forward-logs" default:"true" about:"Send Holdfast's own log lines of a program to its node, which keeps the newest for holdfast logs and the console."`
@@ -224,7 +224,7 @@ type Job struct {
 
 // Checkpointing holds Flink's keys execution.checkpointing.*.
 type Checkpointing struct {
-	Interval      time.Duration `key:"execution.checkpointing.interval" group:"Checkpoints and savepoints" default:"0 ms" min:"10 ms" zero:"true" about:"Time from the start of one checkpoint to the start of the next. 0 disables checkpoints."`
+	Interval      time.Duration `key:"execution.checkpointing.interval" group:"Checkpoints and savepoints" default:"1 s" min:"10 ms" zero:"true" about:"Time from the start of one checkpoint to the start of the next. 0 disables checkpoints, and is the default of a program that has chosen Flink's rules."`
 	Mode          string        `key:"execution.checkpointing.mode" default:"EXACTLY_ONCE" values:"EXACTLY_ONCE,AT_LEAST_ONCE" about:"Guarantee of checkpoints."`
 	Timeout       time.Duration `key:"execution.checkpointing.timeout" default:"10 min" min:"1 ms" about:"Time after which an unfinished checkpoint is aborted. For a subtask that uploads its state, it counts from the last progress."`
 	NumRetained   uint32        `key:"execution.checkpointing.num-retained" old:"state.checkpoints.num-retained" default:"1" min:"1" max:"100" nearest:"true" about:"Completed checkpoints that are kept."`
@@ -284,7 +284,7 @@ type ExponentialDelay struct {
 type Time struct {
 	Strict         bool          `key:"pipeline.strict-time" group:"Time" default:"false" about:"Only records move event time, as in Flink: a silent partition holds time back without a limit. By default the clock also closes the windows whose results can be replaced."`
 	MaxIdleLag     time.Duration `key:"pipeline.max-idle-lag" default:"5 min" min:"1 ms" about:"How long a partition may be silent while others deliver, before results and timers stop waiting for its records. It has no effect in strict time."`
-	FlinkSemantics bool          `key:"pipeline.flink-semantics" default:"false" about:"For programs that come from Flink: selects strict time, and in Java also Flink's behaviour of builders and JSON schemas."`
+	FlinkSemantics bool          `key:"pipeline.flink-semantics" default:"false" about:"For programs that come from Flink: leaves checkpoints off until they are enabled, selects strict time, and in Java also Flink's behaviour of builders and JSON schemas."`
 }
 
 // RecordErrors holds the keys execution.record-errors.*, which say what happens to a record on which user code fails. See

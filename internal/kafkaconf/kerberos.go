@@ -86,7 +86,8 @@ func readKeytab(value string, readFile func(string) ([]byte, error)) (*keytab.Ke
 		if raw, err = readFile(strings.TrimPrefix(value, "FILE:")); err != nil {
 			return nil, fmt.Errorf("sasl.kerberos.keytab: %w", err)
 		}
-	} else if decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(value)); err == nil {
+	}
+	if decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(string(raw))); err == nil {
 		raw = decoded
 	}
 	tab := keytab.New()

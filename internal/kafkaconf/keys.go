@@ -70,8 +70,8 @@ func decrypted(key []byte, password string) ([]byte, error) {
 	}
 }
 
-// readFiles reads a file, or all files in a directory, because librdkafka accepts both for certificates.
-func readFiles(name string) ([]byte, error) {
+// ReadFiles reads a file, or all files in a directory, because librdkafka accepts both for certificates.
+func ReadFiles(name string) ([]byte, error) {
 	if info, err := os.Stat(name); err != nil || !info.IsDir() {
 		return os.ReadFile(name)
 	}

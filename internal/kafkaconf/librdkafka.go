@@ -32,15 +32,14 @@ func (c *Connection) likeLibrdkafka(t Table, properties map[string]string, witho
 	c.port = "9092"
 	_, confined := properties[Confined]
 	if !confined {
-		c.ReadFile = readFiles
+		c.ReadFile = ReadFiles
 	}
 	c.addCommonSetters(t)
 	t.Surroundings = Surroundings{Tokens: c.Token != nil, Machine: !confined}
 	given := withEffect(t, properties, without)
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if confined && strings.HasSuffix(name, ".location") {
-			return nil, fmt.Errorf("%s names a file, and nodes do not read a program's files; write the PEM itself into ssl.ca.pem, ssl.certificate.pem or ssl.key.pem, "+
-				"or set that property to ${file:PATH} with a file below the nodes' sink.secrets.directory", name)
+			return nil, errors.New(NamesFile(name))
 		}
 	}
 	if err := t.Parse(given); err != nil {
@@ -133,7 +132,7 @@ func (c *Connection) always() map[string]Setter {
 		"socket.timeout.ms": Milliseconds(&c.RequestTimeout),
 
 		"broker.address.family":               OneOf(&c.family, "any", "v4", "v6"),
-		"enable.ssl.certificate.verification": OneOf(&c.verify, "true", "false"),
+		"enable.ssl.certificate.verification": c.VerificationSetter(),
 		"ssl.crl.location":                    Text(&c.revoked),
 	}
 }

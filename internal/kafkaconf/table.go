@@ -112,7 +112,7 @@ func shown(name, value string) string {
 }
 
 func hasReference(value string) bool {
-	return strings.Contains(value, "${env:") || strings.Contains(value, "${file:")
+	return strings.Contains(value, "${env:") || strings.Contains(value, "${file:") || IsLent(value)
 }
 
 func (t Table) lookUp(name string) (Setter, error) {

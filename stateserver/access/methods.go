@@ -53,6 +53,7 @@ var methods = map[string]method{
 	holdfastv1.JobService_Submit_FullMethodName:             {role: RunJobs, more: submission, audited: true},
 	holdfastv1.JobService_SubmitSql_FullMethodName:          {role: RunJobs, audited: true}, // the handler finds the job's name
 	holdfastv1.JobService_VerifySql_FullMethodName:          {role: ReadState, audited: true},
+	holdfastv1.JobService_LendLogins_FullMethodName:         {role: RunJobs},
 	holdfastv1.JobService_Attach_FullMethodName:             {role: RunJobs},
 	holdfastv1.JobService_ReportProcessExit_FullMethodName:  {role: RunJobs, more: processExit, alone: withoutLeader},
 	holdfastv1.JobService_Cancel_FullMethodName:             {role: Operate, audited: true},

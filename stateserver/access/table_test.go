@@ -70,6 +70,7 @@ func requests(r *rig, id string) map[string]func() []proto.Message {
 		"JobService.Lock":               &holdfastv1.LockRequest{Job: job, RequestId: flaw},
 		"JobService.Seek":               &holdfastv1.SeekRequest{Job: job, RequestId: flaw},
 		"JobService.Rescale":            &holdfastv1.RescaleRequest{Job: job, RequestId: flaw},
+		"JobService.LendLogins":         &holdfastv1.LendLoginsRequest{Job: job},
 		"JobService.ReportProcessExit":  &holdfastv1.ReportProcessExitRequest{ProcessId: "of no job"},
 
 		"OperatorService.Run": hello(id),

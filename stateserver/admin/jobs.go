@@ -118,7 +118,7 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	if e != nil {
 		return nil, failure.Status(e)
 	}
-	if e := cmp.Or(checkSpecSize(spec, version), withoutEditions(spec, version)); e != nil {
+	if e := cmp.Or(checkSpecSize(spec, version), withoutEditions(spec, version), output.AdaptSinks(spec, r, version)); e != nil {
 		return nil, failure.Status(e)
 	}
 	if len(r.Release) > maxRelease {
@@ -158,15 +158,16 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 		return nil, err
 	}
 	var before *holdfastv1.JobSpec
-	var moved bool
+	var moved, isNew bool
 	j.s.node.Read(func(view *coordinator.View, _ *keyed.Store) {
 		// A node of release 0.6.0 would not tell its programs to sort.
 		if traits.SortsKeys(spec) && (!feature.MigratedJobs.EnabledAt(version) || continuesUnsortedKeys(view, spec, r, restore, was)) {
 			spec = withUnsortedKeys(spec)
 		}
 		spec, before, e = settleSpec(view, spec, r, restore, was.GetOperators())
-		if e == nil && !joins(view, spec, r) {
-			e = jobspec.CheckFollowsChanges(spec)
+		isNew = e == nil && !joins(view, spec, r)
+		if isNew {
+			e = cmp.Or(jobspec.CheckFollowsChanges(spec), jobspec.CheckFirstCheckpoints(spec, predecessor(view, r, restore)))
 		}
 		continued := continuedJob(view, spec, r, restore, was)
 		moved = had030(continued)
@@ -176,6 +177,9 @@ func (j *jobService) submit(ctx context.Context, r *holdfastv1.SubmitRequest) (*
 	})
 	if e == nil {
 		e = j.s.checkEmptyTargets(ctx, spec, before, r, restore)
+	}
+	if e == nil && isNew {
+		e = output.TrySinks(ctx, spec, r, link.RandomID(), j.s.cfg.Connectors.Env)
 	}
 	if e != nil {
 		return nil, failure.Status(e)

@@ -33,6 +33,7 @@ type Env struct {
 	Verdict func(context.Context, *Access)
 
 	stalls stalls
+	lent   lentLogins
 
 	once sync.Once
 	http *http.Client

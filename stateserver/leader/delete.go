@@ -142,7 +142,7 @@ func (x *Exporter) deleteJob(ctx context.Context, t *exportTask, d coordinator.D
 // that the brokers refuse to delete, is kept, and a warning is logged.
 func (x *Exporter) deleteTopics(ctx context.Context, d coordinator.TopicDeletion) error {
 	for _, s := range d.Sinks {
-		switch stays, err := x.topics(ctx, s, d.Created); {
+		switch stays, err := x.topics(ctx, d.JobName, s, d.Created); {
 		case err != nil:
 			return err
 		case stays != nil:

@@ -124,7 +124,7 @@ func newPauses() *backoff.Backoff {
 
 // DeleteTopicsFunc deletes the sink's topics that are listed in `created`. If a topic can never be deleted, the result `stays`
 // explains why. If `err` is not nil, the deletion is retried.
-type DeleteTopicsFunc func(ctx context.Context, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
+type DeleteTopicsFunc func(ctx context.Context, jobName string, sink *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error)
 
 // NewExporter creates the exporter of a node. The function `source` reads the state of a completed checkpoint.
 func NewExporter(node Node, leads *Leadership, directories *jobfiles.Directories, source func(*coordinator.Snapshot) snapshots.Source, topics DeleteTopicsFunc, log *slog.Logger) *Exporter {

@@ -36,7 +36,7 @@ func TestDeleteTopics(t *testing.T) {
 		"away": {nil, errors.New("no broker answers"), 0}, "refused": {errors.New("not authorized"), nil, 1}, "deleted": {nil, nil, 1},
 	} {
 		n := &told{}
-		x := NewExporter(n, nil, nil, nil, func(context.Context, *holdfastv1.SinkSpec, []*holdfastv1.CreatedTopic) (stays, err error) {
+		x := NewExporter(n, nil, nil, nil, func(context.Context, string, *holdfastv1.SinkSpec, []*holdfastv1.CreatedTopic) (stays, err error) {
 			return c.stays, c.err
 		}, slog.New(slog.DiscardHandler))
 		err := x.deleteTopics(t.Context(), coordinator.TopicDeletion{JobID: "job", Sinks: []*holdfastv1.SinkSpec{{Topics: []string{"between"}}}})

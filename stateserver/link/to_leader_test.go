@@ -26,6 +26,7 @@ var anyNode = map[string]string{
 	holdfastv1.JobService_DiscardOutput_FullMethodName:      "it is decided in the log",
 	holdfastv1.JobService_ListMetrics_FullMethodName:        "it asks every node",
 	holdfastv1.JobService_Peek_FullMethodName:               "it asks every node",
+	holdfastv1.JobService_LendLogins_FullMethodName:         "it reaches every node",
 	holdfastv1.JobService_ReadLogs_FullMethodName:           "it asks every node",
 	holdfastv1.JobService_ReadOutput_FullMethodName:         "it waits until the node has applied what is committed",
 	holdfastv1.JobService_Rollback_FullMethodName:           "it is decided in the log",

@@ -3,6 +3,7 @@ package output
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -219,8 +220,11 @@ func (p *Publishers) storage(ctx context.Context, url string) (_ storage.Storage
 
 // DeleteTopics deletes the sink's topics that are listed in `created`. If a topic can never be deleted, the result `stays` explains
 // why. If `err` is not nil, the caller should retry.
-func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
-	properties, err := p.connectors.Env.Secrets.Resolve(spec.GetProperties())
+func (p *Publishers) DeleteTopics(ctx context.Context, job string, spec *holdfastv1.SinkSpec, created []*holdfastv1.CreatedTopic) (stays, err error) {
+	properties, err := kafka.Resolve(ctx, p.connectors.Env, job, spec.GetProperties())
+	if errors.Is(err, kafka.ErrNoLogin) {
+		return fmt.Errorf("%w: this node no longer has the login of the job's program", kafka.ErrTopicStays), nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -247,13 +251,13 @@ func (p *Publishers) DeleteTopics(ctx context.Context, spec *holdfastv1.SinkSpec
 
 // `once` runs one publisher, with the current values of the secrets.
 func (w *publication) once(ctx context.Context, d coordinator.Publication) error {
-	resolved, err := w.p.connectors.Env.Secrets.Resolve(w.spec.GetProperties())
+	resolved, err := kafka.Resolve(ctx, w.p.connectors.Env, d.JobName, w.spec.GetProperties())
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	go w.watchProperties(ctx, connector.Fingerprint(resolved), cancel)
+	go w.watchProperties(ctx, d.JobName, connector.Fingerprint(resolved), cancel)
 	err = w.publish(ctx, d)
 	if cause := context.Cause(ctx); errors.Is(cause, errPropertiesChanged) || errors.Is(cause, errRepaired) {
 		return cause
@@ -308,7 +312,7 @@ func (w *publication) backlogs() (all []connector.Backlog) {
 
 // watchProperties closes the connection of a failing sink when the sink's resolved properties change, because a secret may have
 // been replaced, and when a resource works again.
-func (w *publication) watchProperties(ctx context.Context, key string, changed func(error)) {
+func (w *publication) watchProperties(ctx context.Context, job, key string, changed func(error)) {
 	tick := time.NewTicker(publishPause)
 	defer tick.Stop()
 	for {
@@ -323,7 +327,7 @@ func (w *publication) watchProperties(ctx context.Context, key string, changed f
 		if !w.troubled.Load() {
 			continue
 		}
-		if props, err := w.p.connectors.Env.Secrets.Resolve(w.spec.GetProperties()); err == nil && connector.Fingerprint(props) != key {
+		if props, err := kafka.Resolve(ctx, w.p.connectors.Env, job, w.spec.GetProperties()); err == nil && connector.Fingerprint(props) != key {
 			changed(errPropertiesChanged)
 			return
 		}

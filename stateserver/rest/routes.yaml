@@ -32,6 +32,7 @@ http:
     - {selector: holdfast.v1.JobService.RedirectSink, post: "/api/v1/jobs/{job}/sinks/redirect", body: "*"}
     - {selector: holdfast.v1.JobService.DiscardOutput, post: "/api/v1/jobs/{job}/sinks/discard", body: "*"}
     - {selector: holdfast.v1.JobService.ReadOutput, get: "/api/v1/jobs/{job}/sinks/record"}
+    - {selector: holdfast.v1.JobService.LendLogins, post: "/api/v1/jobs/{job}/logins", body: "*"}
     - {selector: holdfast.v1.JobService.ReportProcessExit, post: "/api/v1/processes/exit", body: "*"}
 
     - {selector: holdfast.v1.StateService.Scan, get: "/api/v1/jobs/{state.job}/operators/{state.operator_uid}/states/{state.state_name}"}

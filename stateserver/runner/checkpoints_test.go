@@ -14,7 +14,7 @@ func TestCheckpoints_AJobThatNeedsThemGetsThem(t *testing.T) {
 		`job_name: "state"` + source + `steps { inputs { step: 0 } function { sink: true
 			operator_states { name: "rules" kind: STATE_KIND_BROADCAST type: "string" map_key_type: "string" } } }`,
 	} {
-		newProgram(t, b.plan(plan), nil).finish(c).awaitLog("takes one every 10 s")
+		newProgram(t, b.plan(plan), nil).set("pipeline.flink-semantics", "true").finish(c)
 	}
 	same(t, values(b.read("out", 2)), "w0", "w1")
 }

@@ -55,16 +55,72 @@ var guarantees = map[string]sink.DeliveryGuarantee{"": sink.None, "none": sink.N
 // has no format, or if the publisher applies the format.
 func (b *planner) kafkaSink(k *simplev1.KafkaSink) (sink.Sink, connector.Encode, error) {
 	guarantee, known := guarantees[k.GetGuarantee()]
-	if k.GetGuarantee() == "" && b.env.ExactlyOnce { // decided here, because the node resolves the secrets of other sinks at once
-		guarantee = sink.ExactlyOnce
-	}
-	topics := k.GetTopics()
 	switch {
 	case !known:
 		return nil, nil, fmt.Errorf("the guarantee must be none, at-least-once or exactly-once, got %.40q", k.GetGuarantee())
-	case len(topics) == 0:
+	case len(k.GetTopics()) == 0:
 		return nil, nil, errors.New("a sink needs a topic")
-	case guarantee == sink.ExactlyOnce: // the properties go into the log unchanged, and are validated with the submission
+	case k.GetGuarantee() != "":
+		return b.openKafkaSink(k, guarantee)
+	}
+	s := &followingSink{open: func(g sink.DeliveryGuarantee) (sink.Sink, connector.Encode, error) { return b.openKafkaSink(k, g) }}
+	s.Sink, _, _ = s.open(sink.ExactlyOnce) // which never fails
+	if k.GetProperties()["format"] == "" {
+		return s, nil, nil
+	}
+	return s, s.applyFormat, nil
+}
+
+// followingSink is a Kafka sink without a guarantee of its own. It is opened when the job's guarantee is known, because the node resolves
+// the secrets of a sink that it does not publish at once.
+type followingSink struct {
+	sink.Sink
+	open   func(sink.DeliveryGuarantee) (sink.Sink, connector.Encode, error)
+	opened bool
+	encode connector.Encode
+	err    error
+}
+
+// FollowsJob tells the engine to call ForJob.
+func (*followingSink) FollowsJob() bool { return true }
+
+// ForJob opens the sink with the job's guarantee, once.
+func (s *followingSink) ForJob(g sink.DeliveryGuarantee) sink.Sink {
+	if !s.opened {
+		s.opened = true
+		s.Sink, s.encode, s.err = s.open(g)
+	}
+	return s
+}
+
+// Spec implements sink.Sink.
+func (s *followingSink) Spec() (sink.Spec, error) {
+	if s.err != nil {
+		return sink.Spec{}, s.err
+	}
+	return s.Sink.Spec()
+}
+
+// Secrets implements sink.Lender.
+func (s *followingSink) Secrets(ctx context.Context, mayReadFiles bool) (map[string][]byte, error) {
+	if lender, ok := s.Sink.(sink.Lender); ok {
+		return lender.Secrets(ctx, mayReadFiles)
+	}
+	return nil, nil
+}
+
+// applyFormat encodes a record, unless the publisher does.
+func (s *followingSink) applyFormat(r *sink.Record) error {
+	if s.encode == nil {
+		return nil
+	}
+	return s.encode(r)
+}
+
+// openKafkaSink is like kafkaSink, for a known guarantee.
+func (b *planner) openKafkaSink(k *simplev1.KafkaSink, guarantee sink.DeliveryGuarantee) (sink.Sink, connector.Encode, error) {
+	topics := k.GetTopics()
+	if guarantee == sink.ExactlyOnce { // the properties are validated with the submission
 		return kafka.NewSink(topics[0], k.GetProperties()).WithTopics(topics[1:]...).WithDeliveryGuarantee(guarantee), nil, nil
 	}
 	session := b.session

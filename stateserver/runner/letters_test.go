@@ -50,19 +50,18 @@ func TestLetters_ReferToTheSecretOfTheirSource(t *testing.T) {
 		login := property("security.protocol", "SASL_PLAINTEXT") + property("sasl.mechanism", "PLAIN") + property("sasl.username", "shop")
 		return failing(t, b, "BOUNDED "+login+property("sasl.password", password)).set("pipeline.exactly-once", "true")
 	}
-	contains(t, run("swordfish").start(c.Addresses()...)().Message, "exactly once", "sasl.password", "at-least-once")
 	run("${file:kafka}").finish(c)
 	if spec := c.MustDescribe("failing").String(); strings.Contains(spec, "swordfish") || !strings.Contains(spec, "${file:kafka}") {
 		t.Errorf("the job is %s, want only a reference to the secret", spec)
 	}
 }
 
-// The nodes of release 0.6.0 wrote the letters of an exactly-once job at least once, as they are here without that setting.
+// The nodes of release 0.6.0 wrote the letters of an exactly-once job at least once, as they are here with the setting false.
 func TestLetters_KeepTheirGuaranteeUntilTheNextRelease(t *testing.T) {
 	t.Parallel()
 	c, b := cluster(t, 1), newBroker(t, []string{"in", "letters"})
 	const start = `start { mode: "earliest-offset" } properties { key: "auto.offset.reset" value: "earliest" }`
-	failing(t, b, start).start(c.Addresses()...)
+	failing(t, b, start).set("pipeline.exactly-once", "false").start(c.Addresses()...)
 	first := c.WaitStatus("failing", holdfastv1.JobStatus_JOB_STATUS_RUNNING).GetSummary().GetJobId()
 	joining := failing(t, b, start).set("pipeline.exactly-once", "true")
 	joining.start(c.Addresses()...)

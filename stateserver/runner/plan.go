@@ -167,7 +167,7 @@ func options(x *session, plan *simplev1.Plan) *job.NodeOptions {
 	x.change(func() { t = x.ticket })
 	return &job.NodeOptions{
 		JobName: plan.GetJobName(), Release: plan.GetRelease(), Getenv: func(name string) string { return variables[name] },
-		Configuration: configure(from, plan, x.log), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: release,
+		Configuration: config.Load(from), OwnParallelism: own, ProcessID: t.process, ClientName: name, ClientVersion: release,
 		Admitted: t.stage == stageAdmitted, StandsBy: t.stage != stageNew, Embedder: link{x}, Logger: x.log, Memory: x.cfg.Memory,
 		Reports: plan.GetReports() || plan.GetSubmitted() != nil, Host: probe.Cut(plan.GetHost(), maxName), PID: plan.GetPid(),
 	}
@@ -200,6 +200,7 @@ func (b *planner) schemasOf(s *simplev1.Step) map[string]string {
 // build creates the graph of a job.
 func (b *planner) build() error {
 	b.env.MaxParallel = int(b.plan.GetMaxParallelism())
+	b.env.NeedsCheckpoints = slices.ContainsFunc(b.plan.GetSteps(), needsCheckpoints)
 	to, err := b.letterSink(b.plan.GetDeadLetters(), b.plan.GetDeadLetterRows())
 	if err != nil {
 		return refusal{fmt.Errorf("the plan cannot run: %w", err)}
@@ -218,6 +219,11 @@ func (b *planner) build() error {
 		}
 		return b.setPolicy(step.UID, s.GetOnError())
 	})
+}
+
+// needsCheckpoints reports whether a step turns checkpoints on. Flink runs such a step without them, and loses records or state at a failure.
+func needsCheckpoints(s *simplev1.Step) bool {
+	return len(s.GetFunction().GetOperatorStates()) > 0 || s.GetKafkaSink().GetGuarantee() == "at-least-once"
 }
 
 // setPolicy sets a step's own policy for records that fail.

@@ -86,12 +86,14 @@ func TestKills_CountOnce(t *testing.T) {
 func TestHome_IsReachedFromAnotherNode(t *testing.T) {
 	long(t)
 	c, b := cluster(t, 3), newBroker(t, []string{"in"})
-	p := newProgram(t, b.plan(`job_name: "home"`+endless+counterSteps), counter()).set("state.backend.type", "filesystem", "restart-strategy.fixed-delay.delay", "10 ms")
+	p := newProgram(t, b.plan(`job_name: "home"`+endless+counterSteps), counter()).
+		set(interval, "0", "state.backend.type", "filesystem", "restart-strategy.fixed-delay.delay", "10 ms")
 	p.start(c.Addresses()...)
 	b.words("in", 1, 1)
 	p.await("print", 1)
 	p.with(func() { p.breakStream() })
-	// Without checkpoints the record is read again, and the state stays.
+	p.awaitLog("continues at the end") // without checkpoints the position is lost, and the state stays
+	b.words("in", 1, 1)
 	same(t, p.await("print", 2), "w0=1", "w0=2")
 	p.awaitLog("the state of the subtask that waits is on another node")
 	if n := p.streamCount(); n%3 == 1 {

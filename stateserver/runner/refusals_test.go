@@ -61,7 +61,7 @@ func TestPlans_AreRefusedWithTheCause(t *testing.T) {
 		{source + `steps { ` + byKey + ` window { assigner { gap_ms: 1 } accumulator_type: "json" } }`, "cannot be a session"},
 		{source + `steps { ` + byKey + ` window { assigner { count: 101 count_slide: 1 } accumulator_type: "json" } }`, "1 to 100 times as long as its slide"},
 		{source + `steps { ` + byKey + ` join { kind: JOIN_KIND_TABLE } }`, "a join must have two keyed arguments"},
-		{source + `steps { inputs {} kafka_sink { ` + kafka + ` guarantee: "exactly-once" } }`, "the job has none"},
+		{source + `settings { key: "pipeline.flink-semantics" value: "true" } steps { inputs {} kafka_sink { ` + kafka + ` guarantee: "exactly-once" } }`, "the job has none"},
 		{source + `steps { uid: "step-0" inputs {} function {} }`, "two operators have the uid"},
 		{source + `attach: true`, "each step must be a function without inputs"},
 		{source + `settings { key: "execution.checkpointing.intervall" value: "1 s" }`, "execution.checkpointing.interval?"},

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/daemon"
 )
@@ -43,10 +44,16 @@ type broker struct {
 	t       testing.TB
 	address string
 	client  *kgo.Client
+	// `options` are those of readers.
+	options []kgo.Opt
 }
 
 func newBroker(t testing.TB, topics []string, opts ...kfake.Opt) *broker {
-	c, err := kfake.NewCluster(append(opts, kfake.NumBrokers(1), kfake.SeedTopics(2, topics...))...)
+	return startBroker(t, fakekafka.New, topics, opts...)
+}
+
+func startBroker(t testing.TB, start func(...kfake.Opt) (*kfake.Cluster, error), topics []string, opts ...kfake.Opt) *broker {
+	c, err := start(append(opts, kfake.NumBrokers(1), kfake.SeedTopics(2, topics...))...)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	b := &broker{t: t, address: c.ListenAddrs()[0]}
@@ -83,7 +90,8 @@ func (b *broker) words(topic string, n, keys int) (counts []string) {
 // read reads committed records until it has at least n.
 func (b *broker) read(topic string, n int) (all []*kgo.Record) {
 	b.t.Helper()
-	k, err := kgo.NewClient(kgo.SeedBrokers(b.address), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(50*time.Millisecond))
+	k, err := kgo.NewClient(append(b.options, kgo.SeedBrokers(b.address), kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
+		kgo.FetchMaxWait(50*time.Millisecond))...)
 	require.NoError(b.t, err)
 	defer k.Close()
 	ctx, cancel := context.WithTimeout(context.Background(), harness.Patience())

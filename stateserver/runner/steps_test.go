@@ -222,7 +222,7 @@ func testLargeState(t *testing.T, c *harness.Cluster) {
 		}
 		return append(parts, &simplev1.Answer{})
 	}
-	same(t, p.finish(c).lines("print"), want...)
+	same(t, p.set(interval, "0").finish(c).lines("print"), want...) // the log would not hold a checkpoint of that size
 }
 
 // testEventTimers has timers that delete and set others of their key, among so many that they come in batches.

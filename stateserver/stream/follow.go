@@ -48,6 +48,8 @@ type facts struct {
 	resolve  bool
 	// withoutGroups is coordinator.View.WithoutGroups.
 	withoutGroups bool
+	// atEnd lists the sources in `discover` that start at the end.
+	atEnd []string
 	// knownSplits holds, for each source, the splits whose positions are known.
 	knownSplits map[string][]*holdfastv1.Split
 	// `splits` describes the subtask's splits that were added after the subtask was assigned.
@@ -153,6 +155,9 @@ func (x *session) read() (f facts) {
 		f.withoutGroups = view.WithoutGroups(x.jobID)
 		for _, uid := range f.discover {
 			f.setKnown(uid, view.KnownSplits(x.jobID, uid))
+			if view.DiscoversAtEnd(x.jobID, uid) {
+				f.atEnd = append(f.atEnd, uid)
+			}
 		}
 	})
 	return f
@@ -299,7 +304,7 @@ func (x *session) askForSplits(f facts) {
 		if slices.Contains(x.hello.OperatorUids, uid) && x.s.sessions.claim(x, uid) {
 			x.push(&holdfastv1.HostMessage{Message: &holdfastv1.HostMessage_DiscoverSplits{DiscoverSplits: &holdfastv1.DiscoverSplits{
 				OperatorUid: uid, ResolveOffsets: f.resolve, Known: f.knownSplits[uid],
-				NewAtFirstOffset: len(f.knownSplits[uid]) > 0, WithoutGroup: f.withoutGroups}}})
+				NewAtFirstOffset: len(f.knownSplits[uid]) > 0, WithoutGroup: f.withoutGroups, AtEnd: slices.Contains(f.atEnd, uid)}}})
 		}
 	}
 }

@@ -93,6 +93,8 @@ func (f *flags) configure(env *holdfast.StreamExecutionEnvironment) error {
 			return fmt.Errorf("--mode must be exactly-once or at-least-once, and is %q", f.mode)
 		}
 		env.EnableCheckpointing(time.Duration(f.checkpointInterval)*time.Millisecond, mode)
+	} else {
+		env.DisableCheckpointing()
 	}
 	if f.backend != "" {
 		env.SetStateBackend(holdfast.NamedStateBackend{Name: f.backend})

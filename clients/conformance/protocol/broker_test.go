@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 )
 
 // inputTopic and group are what the operator reads.
@@ -37,7 +39,7 @@ type broker struct {
 
 func newBroker(t testing.TB, partitions int32) *broker {
 	t.Helper()
-	c, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(partitions, inputTopic), kfake.SeedTopics(1, outputTopic))
+	c, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(partitions, inputTopic), kfake.SeedTopics(1, outputTopic))
 	if err != nil {
 		t.Fatalf("kfake: %v", err)
 	}

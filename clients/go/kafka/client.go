@@ -47,6 +47,8 @@ type client struct {
 	missing, refused trouble
 	// withoutGroup is source.DiscoverOptions.WithoutGroup.
 	withoutGroup bool
+	// atEnd is AtEnd of source.DiscoverOptions or source.OpenOptions.
+	atEnd bool
 	// `seeks` is set if the client finds offsets for `holdfast seek`, not for a start.
 	seeks bool
 }

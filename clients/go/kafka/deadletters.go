@@ -31,7 +31,7 @@ func (s *Source) DeadLetterSink(topic string, guarantee sink.DeliveryGuarantee) 
 		delete(p, engineProperty)
 		delete(p, "client.rack") // only consumers have it
 	}
-	to := NewSink(topic, p).WithDeliveryGuarantee(guarantee)
-	to.token = s.token
+	to := NewSink(topic, p)
+	to.guarantee, to.chosen, to.token = guarantee, guarantee != sink.ExactlyOnce, s.token
 	return to
 }

@@ -1,12 +1,16 @@
 package kafka
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/holdfast-io/holdfast/clients/go/sink"
+	"github.com/holdfast-io/holdfast/internal/require"
 )
 
 // once returns a sink of the guarantee exactly-once.
@@ -37,29 +41,42 @@ func TestPublished_PropertiesGoToTheHost(t *testing.T) {
 	}
 }
 
-// TestPublished_NoSecretInTheLog: a secret in clear is refused, and not in the error.
+// TestPublished_NoSecretInTheLog: the specification has only a mark for each secret that the program lends.
 func TestPublished_NoSecretInTheLog(t *testing.T) {
-	for _, name := range []string{
-		"sasl.password", "ssl.key.password", "ssl.keystore.password", "ssl.key.pem", "ssl.keystore.key",
-		"sasl.oauthbearer.client.secret", "sasl.jaas.config",
+	file := filepath.Join(t.TempDir(), "secret")
+	require.NoError(t, os.WriteFile(file, []byte("hunter2"), 0o600))
+	token := func(context.Context) (OAuthBearerToken, error) { return OAuthBearerToken{Value: "hunter2"}, nil }
+	for name, s := range map[string]*Sink{
+		"sasl.password":                  once(Properties{"sasl.password": "hunter2"}),
+		"ssl.key.password":               once(Properties{"ssl.key.password": "hunter2"}),
+		"ssl.key.pem":                    once(Properties{"ssl.key.pem": "hunter2"}),
+		"sasl.oauthbearer.client.secret": once(Properties{"sasl.oauthbearer.client.secret": "hunter2"}),
+		"ssl.key.location":               once(Properties{"security.protocol": "SSL", "ssl.key.location": file}),
+		"sasl.kerberos.keytab":           once(Properties{"sasl.kerberos.keytab": file}),
+		"sasl.oauthbearer.token":         once(nil).WithOAuthBearerToken(token),
 	} {
-		_, err := once(Properties{name: "hunter2"}).Spec()
-		want := name + " is a secret in clear text, but the properties of an exactly-once sink are stored with the job in the replicated log; " +
-			"refer to a secret of the nodes instead: ${env:HOLDFAST_SECRET_NAME} is a variable of holdfastd, ${file:PATH} a file below its sink.secrets.directory"
-		if !errors.Is(err, sink.ErrPermanent) || !strings.HasSuffix(err.Error(), want) || strings.Contains(err.Error(), "hunter2") {
-			t.Errorf("%s: %v", name, err)
+		spec, err := s.Spec()
+		if err != nil || spec.Properties[name] != "${program:out}" || strings.Contains(fmt.Sprint(spec), "hunter2") {
+			t.Errorf("%s: the specification is %v, %v", name, spec, err)
 		}
-		if _, err := once(Properties{name: "${file:there}"}).Spec(); err != nil {
-			t.Errorf("%s of a file: %v", name, err)
+		if secrets, err := s.Secrets(t.Context(), true); err != nil || string(secrets[name]) != "hunter2" {
+			t.Errorf("%s: the secrets are %q, %v", name, secrets, err)
+		}
+	}
+	if _, err := once(Properties{"registry.password": "hunter2"}).Spec(); !errors.Is(err, sink.ErrPermanent) || strings.Contains(err.Error(), "hunter2") {
+		t.Errorf("a secret that cannot be lent gives %v", err)
+	}
+	for _, p := range []Properties{
+		{"security.protocol": "SSL", "ssl.key.location": file}, {"sasl.oauthbearer.token.endpoint.url": "file://" + file}, {"sasl.kerberos.keytab": file},
+	} {
+		if secrets, _ := once(p).Secrets(t.Context(), false); strings.Contains(fmt.Sprintf("%s", secrets), "hunter2") {
+			t.Errorf("a node has read its own file for %v", p)
 		}
 	}
 }
 
-// TestPublished_SecretsAreToldTogether, and Java's by what to write instead.
-func TestPublished_SecretsAreToldTogether(t *testing.T) {
-	if _, err := once(Properties{"sasl.password": "hunter2", "ssl.key.pem": "hunter2"}).Spec(); err == nil || !strings.Contains(err.Error(), "sasl.password, ssl.key.pem are secrets in clear") {
-		t.Errorf("the error is %v", err)
-	}
+// TestPublished_JavaSecrets are refused with what to write instead.
+func TestPublished_JavaSecrets(t *testing.T) {
 	_, err := once(Properties{"ssl.truststore.password": "hunter2", "sasl.password": "hunter2"}).Spec()
 	if err == nil || !strings.HasSuffix(err.Error(), "ssl.truststore.password cannot be set: only PEM is supported, which has no password; write ssl.ca.pem") {
 		t.Errorf("the error is %v", err)

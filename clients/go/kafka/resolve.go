@@ -56,6 +56,9 @@ func (c *client) start(ctx context.Context, splits []source.Split, logs map[Topi
 	if err != nil {
 		return err
 	}
+	if c.atEnd {
+		o = Latest()
+	}
 	return c.startAt(ctx, o, splits, logs)
 }
 
@@ -116,7 +119,7 @@ func (c *client) startAtEnd(ctx context.Context, splits []*source.Split, logs ma
 		sp.StartOffset, sp.LeaderEpoch = end.offset, end.epoch
 		skipped[sp.Topic] += end.offset - logs[partitionOf(*sp)].first.offset
 	}
-	if reset {
+	if reset || c.atEnd {
 		c.reportSkipped(skipped)
 	} else {
 		c.reportPassed(skipped)
@@ -138,7 +141,11 @@ func (c *client) startAtFirst(_ context.Context, splits []source.Split, logs map
 // a user who produced records before starting the job.
 func (c *client) reportSkipped(records map[string]int64) {
 	for _, topic := range slices.Sorted(maps.Keys(records)) {
-		if n := records[topic]; n > 0 {
+		switch n := records[topic]; {
+		case n > 0 && c.atEnd:
+			c.log.Warn(fmt.Sprintf("the source continues at the end of %s, because the job has run without checkpoints: of the %d records before "+
+				"that end, those that it had not read are lost (`holdfast run --fresh` reads them all, without the state)", topic, n))
+		case n > 0:
 			c.log.Warn(fmt.Sprintf("the source starts at the end of %s: %d records before it are not read (auto.offset.reset=earliest reads them)", topic, n))
 		}
 	}

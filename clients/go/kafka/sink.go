@@ -25,16 +25,16 @@ type Sink struct {
 	dial       DialFunc   // nil for the engine's own dialer
 }
 
-// NewSink returns a sink that writes to the given topic, unless a record names another topic. The default guarantee is sink.None,
-// as in Flink, and sink.ExactlyOnce in an exactly-once job. Execute reports invalid properties.
+// NewSink returns a sink that writes to the given topic, unless a record names another topic. The default guarantee is the job's:
+// sink.ExactlyOnce, unless its checkpoints are off or at-least-once. Execute reports invalid properties.
 //
 // The properties are librdkafka's producer properties, whichever [Engine] is used. Two defaults follow Kafka's Java client
 // instead: enable.idempotence is true if acks allows it, so that retries neither reorder nor duplicate records, and partitioner is
 // murmur2_random, unless the job has already written with a different partitioner.
 //
-// With sink.ExactlyOnce, the nodes write instead of the program. The properties then configure the nodes' producer, use Kafka's
-// names, and are stored in the job's specification. So write a password as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}, which the
-// node resolves when it connects; docs/internals/exactly-once.md says which secrets a job may use.
+// With sink.ExactlyOnce, the nodes write instead of the program, and the properties configure the nodes' producer. The program lends
+// them its passwords, tokens and credential files, which are never stored. A property may also name a secret of the nodes, as
+// ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}.
 func NewSink(topic string, properties Properties) *Sink {
 	return &Sink{topics: []string{topic}, properties: maps.Clone(properties), weak: new(sync.Once), sizes: &learnedSizes{by: map[string]int32{}}}
 }
@@ -46,12 +46,16 @@ func (s *Sink) WithDeliveryGuarantee(g sink.DeliveryGuarantee) *Sink {
 	return &c
 }
 
-// ForExactlyOnce returns the sink with sink.ExactlyOnce as its default guarantee. An exactly-once job calls ForExactlyOnce.
-func (s *Sink) ForExactlyOnce() sink.Sink {
-	if s.chosen {
-		return s
+// FollowsJob reports whether the sink has the guarantee of its job, because the program has chosen none.
+func (s *Sink) FollowsJob() bool { return !s.chosen }
+
+// ForJob returns the sink with the guarantee of its job, unless the program has chosen one. The job calls ForJob.
+func (s *Sink) ForJob(g sink.DeliveryGuarantee) sink.Sink {
+	c := *s
+	if !s.chosen {
+		c.guarantee = g
 	}
-	return s.WithDeliveryGuarantee(sink.ExactlyOnce)
+	return &c
 }
 
 // WithTopics returns a copy of the sink whose records may also name the given topics. Only sink.ExactlyOnce requires this, because

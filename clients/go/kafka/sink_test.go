@@ -405,8 +405,6 @@ func TestSink_RoomIsTold(t *testing.T) {
 	await.Until(t, patience, "the topic", func() bool { return len(b.read(plenty/len(big))) == plenty/len(big) }, func() string { return "" })
 }
 
-func noToken(context.Context) (OAuthBearerToken, error) { return OAuthBearerToken{}, nil }
-
 func TestSink_BadInput(t *testing.T) {
 	t.Parallel()
 	ok := Properties{"bootstrap.servers": "127.0.0.1:1"}
@@ -423,7 +421,6 @@ func TestSink_BadInput(t *testing.T) {
 		"acks 0":           {NewSink("t", with("acks", "0")).WithDeliveryGuarantee(sink.AtLeastOnce), "acks is 0, but the guarantee at-least-once needs the broker's acknowledgement; leave it out, or set it to all"},
 		"no reports":       {NewSink("t", with("delivery.report.only.error", "true")), "delivery.report.only.error is true, but the sink needs all delivery reports to know what has been written; leave it out"},
 		"misspelt":         {NewSink("t", with("compresion.type", "lz4")), "compresion.type"},
-		"own tokens":       {NewSink("t", ok).WithDeliveryGuarantee(sink.ExactlyOnce).WithOAuthBearerToken(noToken), "the nodes write an exactly-once sink, and cannot call the program for a token"},
 		"no such engine":   {NewSink("t", with("engine", "fast")), `engine is "fast", but must be columnar or librdkafka`},
 		"secret in error":  {NewSink("t", with("sasl.password", "hunter2\x00")), ""},
 	} {

@@ -74,11 +74,11 @@ func (s *Source) longestQuestion() time.Duration {
 const defaultDiscovery = 30 * time.Second
 
 // NewSource returns a source that reads a topic. It starts at the group's committed offsets or, if there are none, where
-// auto.offset.reset says: by default at the end, and in an exactly-once job at the earliest offsets. isolation.level is
+// auto.offset.reset says: by default at the earliest offsets, and in a job without checkpoints at the end. isolation.level is
 // read_committed by default. Execute reports invalid properties.
 //
-// A job without checkpoints commits no offsets, so every process that takes over starts again from the same starting point. In such
-// a job, leave out group.id unless the group has offsets to start from.
+// auto.offset.reset=latest together with enable.auto.commit=false chooses Flink's rules: the job then has no checkpoints unless the
+// program enables them.
 func NewSource(topic string, properties Properties) *Source {
 	return NewTopicsSource([]string{topic}, properties)
 }
@@ -175,14 +175,24 @@ func (s *Source) AsTable() source.Source {
 	return &c
 }
 
-// ForExactlyOnce returns the source with earliest as the default of auto.offset.reset. An exactly-once job calls ForExactlyOnce.
-func (s *Source) ForExactlyOnce() source.Source {
-	if s.resets || s.starting != nil {
-		return s
-	}
+// ForCheckpoints returns the source with earliest as the default of auto.offset.reset. A job with checkpoints calls ForCheckpoints.
+func (s *Source) ForCheckpoints() source.Source {
 	c := *s
-	c.properties = s.properties.with(Properties{"auto.offset.reset": string(ResetEarliest)})
+	c.DefaultToEarliest()
 	return &c
+}
+
+// DefaultToEarliest is like [Source.ForCheckpoints], but changes the source itself. A job calls it for a type that embeds the source.
+func (s *Source) DefaultToEarliest() {
+	if !s.resets && s.starting == nil {
+		s.properties = s.properties.with(Properties{"auto.offset.reset": string(ResetEarliest)})
+	}
+}
+
+// ForgetsPositions reports whether the properties ask to start at the end and to commit nothing, which chooses Flink's rules.
+func (s *Source) ForgetsPositions() bool {
+	reset, _ := s.reset() // Spec reports the error
+	return s.resets && reset == ResetLatest && s.properties["enable.auto.commit"] == "false"
 }
 
 // checkOffsets rejects starting and stopping offsets that can never work.
@@ -310,7 +320,7 @@ func (s *Source) DiscoverSplits(ctx context.Context, options source.DiscoverOpti
 	if options.NewAtFirstOffset {
 		return splits, c.startNew(ctx, splits, options.Known)
 	}
-	c.withoutGroup = options.WithoutGroup
+	c.withoutGroup, c.atEnd = options.WithoutGroup, options.AtEnd
 	return splits, c.prepare(ctx, splits, false, c.start)
 }
 
@@ -354,11 +364,13 @@ func (s *Source) Open(ctx context.Context, options source.OpenOptions) (source.R
 	if err != nil {
 		return nil, err
 	}
+	c.atEnd = options.AtEnd
 	splits := slices.Clone(options.Splits)
 	if err := c.prepare(ctx, splits, options.AcceptGap, c.start); err != nil {
 		c.close()
 		return nil, err
 	}
+	c.atEnd = false // nobody has read the splits that are added later
 	r, err := newReader(ctx, c, splits, options.CheckpointsEnabled && s.hasGroup() && s.properties[commitProperty] != "false")
 	if err != nil {
 		c.close()

@@ -25,8 +25,8 @@ func (s *Source) WithOAuthBearerToken(token TokenFunc) *Source {
 	return &c
 }
 
-// WithOAuthBearerToken is like [Source.WithOAuthBearerToken]. It does not work for an exactly-once sink, because the nodes do the
-// writing and get their tokens as the properties specify.
+// WithOAuthBearerToken is like [Source.WithOAuthBearerToken]. For an exactly-once sink, the program calls the function every
+// ten seconds, and lends the token to the nodes.
 func (s *Sink) WithOAuthBearerToken(token TokenFunc) *Sink {
 	c := *s
 	c.token = token

@@ -94,3 +94,11 @@ type Writer interface {
 	// Close releases the writer and drops any unwritten records.
 	Close() error
 }
+
+// Lender is an exactly-once sink whose login belongs to the program. The program lends that login to the nodes, which keep it only in
+// memory.
+type Lender interface {
+	// Secrets returns the current value of each property that [Spec] writes as ${program:NAME}. It is called every few seconds, from any
+	// goroutine. It must read no file unless mayReadFiles is set.
+	Secrets(ctx context.Context, mayReadFiles bool) (map[string][]byte, error)
+}

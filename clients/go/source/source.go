@@ -145,6 +145,9 @@ type DiscoverOptions struct {
 	// WithoutGroup reports that the job discards the state of an earlier job. The source must ignore the offsets that its consumer
 	// group has committed, since those offsets belong to the earlier job.
 	WithoutGroup bool
+	// AtEnd reports that the job continues one without checkpoints, whose positions are unknown. Each split should start at its end,
+	// because the earlier job may have read all records before it.
+	AtEnd bool
 	// Created, if not nil, is called before DiscoverSplits returns, for each topic that the source has created for the job.
 	// The cluster records the id: see [TopicKeeper].
 	Created func(topic string, id [16]byte)
@@ -161,6 +164,9 @@ type OpenOptions struct {
 	// reading can continue, instead of causing an *OffsetOutOfRangeError.
 	AcceptGap bool
 	Logger    *slog.Logger
+	// AtEnd reports that the job has no checkpoints, and that its state has survived an earlier attempt. Each split that is not resolved
+	// should start at its end, so that no record changes that state twice.
+	AtEnd bool
 	// InOrder reports that the order of all records matters, because they are the rows of a table. A source whose splits divide one
 	// sequence, such as files, should read the whole sequence in the split whose partition is 0.
 	InOrder bool

@@ -11,7 +11,7 @@ public class FirstJob {
     record Total(LocalDate day, String customer, BigDecimal amount) {}
 
     public static void main(String[] args) throws Exception {
-        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
+        StreamExecutionEnvironment env = StreamExecutionEnvironment.getExecutionEnvironment();
         FileSource<Order> orders = FileSource.of("orders.csv", Formats.csv(), Order.class).setEventTime("at");
         env.fromSource(orders, WatermarkStrategy.noWatermarks(), "orders")
                 .map(order -> new Total(LocalDate.ofInstant(order.at, ZoneOffset.UTC), order.customer, order.amount))

@@ -16,7 +16,6 @@ def counter(word, count):
 
 def main(servers, topic="input-topic"):
     env = StreamExecutionEnvironment.get_execution_environment()
-    env.enable_exactly_once()
     source = KafkaSource(topic, {"bootstrap.servers": servers, "group.id": "counter"})
     env.from_source(source).key_by(str).flat_map(counter).print()
     env.execute("python-counter")

@@ -50,7 +50,6 @@ def build(env: StreamExecutionEnvironment, servers: str) -> None:
 
 def main(servers: str) -> None:
     env = StreamExecutionEnvironment.get_execution_environment()
-    env.enable_exactly_once()
     build(env, servers)
     env.execute("python-orders")
 

@@ -1,7 +1,6 @@
 """Stateful stream processing on a Holdfast cluster, for Python.
 
     env = StreamExecutionEnvironment.get_execution_environment()
-    env.enable_exactly_once()
     words = env.from_source(KafkaSource("words", {"bootstrap.servers": "localhost:9092"}))
     words.key_by(str).flat_map(counter).print()
     env.execute("counter")

@@ -13,6 +13,7 @@ from .changes import table_key
 from .connectors.committed import Committed, CommittedSink
 from .connectors.connectorsink import ConnectorSink, RowOutlet, RowOutput, RowsCrossing, SerializedRow
 from .connectors.files import FileSource
+from .connectors.kafka.sink import KafkaSink
 from .descriptors import MapStateDescriptor, StateDescriptor
 from .engine.aggregate.rolling import Position, Rolling, by_field, of_field
 from .engine.chain.builtin import Builtin
@@ -387,6 +388,8 @@ class DataStream:
                     task.withdrawals.takers[node.uid] = output.withdraw
                 return output
             given = sink.row_serializer(serializer) if getattr(sink, "has_format", False) else serializer or str
+            if isinstance(node.sink, KafkaSink):
+                return node.sink.output(node.uid, given, task.timestamp)
             given = timed(given, task.timestamp) if task.event_time else given
             return node.sink.output(node.uid, given)  # type: ignore[no-any-return]
 

@@ -37,8 +37,7 @@ from .settings import Settings
 from .sql import Key, SqlInput, add_query, without_queried_sources
 from .watermarks import WatermarkStrategy, tell_time
 
-CONNECTOR_INTERVAL = 10_000  # the default checkpoint interval, in ms, for a job whose connectors need checkpoints
-EXACTLY_ONCE_INTERVAL = 1000  # the same for an exactly-once job, whose output appears with each checkpoint
+DEFAULT_INTERVAL = 1000  # ms between the checkpoints of a job that sets no interval; output appears with each checkpoint
 
 log = logging.getLogger("holdfast")
 
@@ -154,13 +153,9 @@ class StreamExecutionEnvironment(Settings):
         ):
             check_parallelism(what, number, least)
         separate_uids(self, self._nodes)
-        if self._exactly_once:
-            self._apply_exactly_once()
+        self._apply_guarantees()
         if any(node.declares_sql() for node in self._nodes):
             self._nodes = without_queried_sources(self._nodes)
-            self._checkpoint.interval_ms = self._checkpoint.interval_ms or EXACTLY_ONCE_INTERVAL
-        if not self._checkpoint.interval_ms and self._needs_checkpoints():
-            self.enable_checkpointing(CONNECTOR_INTERVAL)
         settle(self._nodes, self._policies().sends_letters())
         settle_built_ins(self._nodes)
         align(self._nodes, self._parallelism)
@@ -183,34 +178,37 @@ class StreamExecutionEnvironment(Settings):
         check_topics(nodes, spec.operators)
         return spec
 
-    def _apply_exactly_once(self) -> None:
-        """Changes the defaults of the complete job, so that the order of the program's calls does not matter."""
-        self._checkpoint.interval_ms = self._checkpoint.interval_ms or EXACTLY_ONCE_INTERVAL
-        self._errors = self._errors._replace(sink=_for_exactly_once(self._errors.sink))
+    def _apply_guarantees(self) -> None:
+        """Fills in the defaults of checkpoints, sources and sinks for the complete job, so that the order of the program's calls
+        does not matter."""
+        forgets = any(isinstance(node.source, KafkaSource) and node.source.forgets_positions for node in self._nodes)
+        if self._exactly_once or self._needs_checkpoints() or not (self._leaves_checkpoints or forgets):
+            self._checkpoint.interval_ms = self._checkpoint.interval_ms or DEFAULT_INTERVAL
+        guarantee = self._guarantee()
+        self._errors = self._errors._replace(sink=_for_job(self._errors.sink, guarantee))
         for node in self._nodes:
-            node.source, node.sink = _for_exactly_once(node.source), _for_exactly_once(node.sink)
+            node.source, node.sink = _for_job(node.source, guarantee), _for_job(node.sink, guarantee)
             if node.errors is not None:
-                node.errors = node.errors._replace(sink=_for_exactly_once(node.errors.sink))
+                node.errors = node.errors._replace(sink=_for_job(node.errors.sink, guarantee))
 
     def _needs_checkpoints(self) -> bool:
         ends = [end for node in self._nodes for end in (node.source, node.sink, node.errors and node.errors.sink)]
-        return any(getattr(end, "needs_checkpoints", False) for end in (*ends, self._errors.sink))
+        queries = any(node.declares_sql() for node in self._nodes)
+        return queries or any(getattr(end, "needs_checkpoints", False) for end in (*ends, self._errors.sink))
 
     def _policies(self) -> Policies:
         return Policies(self._nodes, self._errors, self.retry_times, self.error_bounds)
 
     def _letter_sinks(self, policies: Policies) -> list[Node]:
-        return policies.plan_sinks(self._parallelism, self._letter_guarantee()) if policies.sends_letters() else []
+        return policies.plan_sinks(self._parallelism, self._guarantee()) if policies.sends_letters() else []
 
-    def _letter_guarantee(self) -> DeliveryGuarantee:
-        """Returns the job's guarantee. A job is exactly-once if it says so, or if one of its sinks is."""
+    def _guarantee(self) -> DeliveryGuarantee:
+        """Returns the guarantee of the sinks that follow the job."""
         if not self._checkpoint.interval_ms:
             return DeliveryGuarantee.NONE
-        if self._checkpoint.mode == job.CHECKPOINT_MODE_AT_LEAST_ONCE:
+        if self._exactly_once is False or self._checkpoint.mode == job.CHECKPOINT_MODE_AT_LEAST_ONCE:
             return DeliveryGuarantee.AT_LEAST_ONCE
-        sinks = (node.sink.spec() for node in self._nodes if node.sink is not None)
-        exactly_once = self._exactly_once or any(sink.delivery_guarantee == job.DELIVERY_GUARANTEE_EXACTLY_ONCE for sink in sinks)
-        return DeliveryGuarantee.EXACTLY_ONCE if exactly_once else DeliveryGuarantee.AT_LEAST_ONCE
+        return DeliveryGuarantee.EXACTLY_ONCE
 
     def execute(self, job_name: str = "") -> None:
         """Submits the job, or joins it if it is already running, and processes this process's share until the job has FINISHED.
@@ -250,6 +248,10 @@ class StreamExecutionEnvironment(Settings):
             default_incremental=not self._incremental_set,
         )
         complete(request)
+        published = {one.uid for one in spec.operators if one.sink.delivery_guarantee == job.DELIVERY_GUARANTEE_EXACTLY_ONCE}
+        sinks = {node.uid: node.sink for node in (*self._nodes, *letter_sinks) if node.uid in published}
+        if not self._exactly_once:
+            request.default_sinks.extend(uid for uid, sink in sinks.items() if getattr(sink, "follows_job", False))
 
         def accept(accepted: job.JobSpec) -> None:
             """Gives each sink and each join the specification that the cluster has stored."""
@@ -268,6 +270,7 @@ class StreamExecutionEnvironment(Settings):
 
         execution = Execution(find(self._addresses), program, self._slots, self._parallelism, self._stopped)
         execution.note_ends, execution.on_nodes = Ends(self._nodes), SourcePlan(self._nodes)
+        execution.lenders = [sink.login for sink in sinks.values() if hasattr(sink, "login")]
         execution.committed = [node.sink for node in self._nodes if isinstance(node.sink, CommittedSink)]
         if uids := numbered(self._nodes, spec):
             execution.look = lambda found: judge(uids, found)
@@ -295,8 +298,13 @@ class StreamExecutionEnvironment(Settings):
         self._stopped.set()
 
 
-def _for_exactly_once(connector: Any) -> Any:
-    return connector.for_exactly_once() if isinstance(connector, (KafkaSource, KafkaSink)) else connector
+def _for_job(connector: Any, guarantee: DeliveryGuarantee) -> Any:
+    """Returns a source or a sink with the defaults of a job that has the given guarantee."""
+    if isinstance(connector, KafkaSink):
+        return connector.for_job(guarantee)
+    if isinstance(connector, KafkaSource) and guarantee is not DeliveryGuarantee.NONE:
+        return connector.for_checkpoints()
+    return connector
 
 
 def _withdraws(spec: job.JobSpec) -> bool:

@@ -102,7 +102,8 @@ class Settings:
         )
         self.retry_times = Retry(first, longest, timeout).over(DEFAULT_RETRY)
         self.strict_time: bool = get("pipeline.strict-time", False) or get("pipeline.flink-semantics", False)
-        self._exactly_once: bool = get("pipeline.exactly-once", False)
+        self._exactly_once: bool | None = get("pipeline.exactly-once")
+        self._leaves_checkpoints: bool = get("pipeline.flink-semantics", False) or get("execution.checkpointing.interval") == 0
         self._max_idle_lag: int = get("pipeline.max-idle-lag", 0)
         self.reuses_objects: bool = get("pipeline.object-reuse", False)
         self.forwards_logs: bool = get("pipeline.forward-logs", True)
@@ -115,18 +116,22 @@ class Settings:
         return value and getattr(job, prefix + value.upper())
 
     def enable_checkpointing(self, interval: int, mode: CheckpointingMode | None = None) -> Any:
-        """Takes a checkpoint every `interval` ms."""
+        """Takes a checkpoint every `interval` ms, instead of every second."""
         self._checkpoint.interval_ms = _positive("the checkpoint interval", interval)
         if mode is not None:
             self._checkpoint.mode = mode.value
         return self
 
-    def enable_exactly_once(self: S) -> S:
-        """Makes the job exactly-once from end to end (pipeline.exactly-once). The job takes a checkpoint every second, Kafka
-        sources start at the earliest offsets, and Kafka sinks write exactly once. Call it at any time before `execute`.
+    def disable_checkpointing(self: S) -> S:
+        """Turns checkpoints off, unless a connector or a query needs them. A restart then loses the records that arrive
+        meanwhile."""
+        self._checkpoint.interval_ms, self._leaves_checkpoints, self._exactly_once = 0, True, None
+        return self
 
-        These are defaults: an interval, a start or a guarantee that the program sets stays. The job's first log lines say what
-        each sink guarantees."""
+    def enable_exactly_once(self: S) -> S:
+        """Sets pipeline.exactly-once. A job is exactly-once by default, so the call matters only after the program has chosen
+        Flink's rules, or if the configuration disables checkpoints. An interval, a start or a guarantee that the program sets
+        stays."""
         self._exactly_once = True
         return self
 

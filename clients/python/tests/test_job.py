@@ -211,7 +211,7 @@ def test_uid_after_key_by_is_that_of_the_operator_before(host, caplog):
 
 
 def test_each_source_has_a_sink_for_dead_letters(env):
-    env.on_record_error(hf.dead_letter("failed"))
+    env.disable_checkpointing().on_record_error(hf.dead_letter("failed"))
     for uid in "ab":
         env.from_source(hf.KafkaSource(uid, KAFKA | {"fetch.min.bytes": 5, "client.id": "c"}), uid=uid).print()
     spec = env.job_spec("j")

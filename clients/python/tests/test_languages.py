@@ -72,7 +72,6 @@ def test_table_is_true():
         "inside `top`": yes_no(ranks_in_program()),
         "generated records": yes_no(declares("datagen|generat")),
         "files of the program": yes_no(not source.on_nodes),
-        "no committed offsets": source.properties["auto.offset.reset"],
         "at-least-once": yes_no(works(lambda: hf.KafkaSink("out", BROKERS, hf.DeliveryGuarantee.AT_LEAST_ONCE, format=hf.Json()))),
         "`Prefetch`": yes_no(declares("prefetch")),
         "Avro in the program": yes_no(not hf.KafkaSource("in", BROKERS, format=hf.Registry("http://unused")).on_nodes),

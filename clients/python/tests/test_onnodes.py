@@ -50,7 +50,7 @@ def test_texts_keep_their_places_beside_null(values):
     ("build", "said"),
     [
         (lambda env, words: words.key_by_co_partitioned(str).map(str), "use key_by"),
-        (lambda env, words: env.on_record_error(hf.dead_letter("letters")), "dead letter"),
+        (lambda env, words: env.disable_checkpointing().on_record_error(hf.dead_letter("letters")), "dead letter"),
     ],
 )
 def test_what_needs_the_source_in_the_program_is_refused(build, said):

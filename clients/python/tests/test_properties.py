@@ -46,8 +46,8 @@ def test_what_can_never_work_is_refused_before_the_job_is_submitted(make, name, 
 
 
 def test_nodes_cannot_call_a_function():
-    with pytest.raises(hf.JobProgramError, match="oauth_cb is a function"):
-        hf.KafkaSink("words", SERVERS | {"oauth_cb": print}, hf.DeliveryGuarantee.EXACTLY_ONCE).spec()
+    with pytest.raises(hf.JobProgramError, match="stats_cb is a function"):
+        hf.KafkaSink("words", SERVERS | {"stats_cb": print}, hf.DeliveryGuarantee.EXACTLY_ONCE).spec()
 
 
 @pytest.mark.parametrize("name", ["key.deserialiser", "sasl.jaas.config"])

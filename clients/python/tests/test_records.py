@@ -62,7 +62,7 @@ CASES = {
 
 def run(host, kafka, topic, build):
     """Runs a program over the topic until its attempt has failed, or ends the job after `printed` lines."""
-    env = hf.StreamExecutionEnvironment(host.address)
+    env = hf.StreamExecutionEnvironment(host.address).disable_checkpointing()
     build(env, hf.KafkaSource(topic, {"bootstrap.servers": kafka.address}))
     running = threading.Thread(target=env.execute, args=(topic,), daemon=True)
     running.start()
@@ -111,7 +111,7 @@ def test_dead_letters_are_the_records_as_they_were(host, kafka, capsys):
     kafka.write(topic, NULL, GOOD)
 
     def build(env, source):
-        env.enable_checkpointing(1000)
+        env.enable_checkpointing(1000, hf.CheckpointingMode.AT_LEAST_ONCE)
         env.on_record_error(hf.dead_letter(dead))
         env.from_source(source, as_json).key_by(lambda v: v["user"]).map(str, uid="m").print()
 

@@ -204,7 +204,7 @@ def test_connectors_need_neither_uids_nor_settings():
     users.sink_to(hf.PostgresSink("postgres://app@db.invalid/shop", "users", key="id"))
     spec = env.job_spec("job")
     ends = [one.uid for one in spec.operators if one.HasField("source") or one.HasField("sink")]
-    assert ends == ["source", "filesystem-orders", "source-db-users", "postgres-users"] and spec.checkpoint.interval_ms == 10_000
+    assert ends == ["source", "filesystem-orders", "source-db-users", "postgres-users"] and spec.checkpoint.interval_ms == 1000
 
 
 def read_field(hint: Any, text: str) -> Any:

@@ -165,7 +165,7 @@ def test_output_of_a_program_that_stops_is_written(host, fake, monkeypatch):
     broker, running = fake(), []
     monkeypatch.setattr(environment, "Execution", lambda *given: running.append(Execution(*given)) or running[0])
     broker.write("in", "a")
-    env = hf.StreamExecutionEnvironment(host.address)
+    env = hf.StreamExecutionEnvironment(host.address).disable_checkpointing()
     counter = hf.stateful(count=hf.ValueStateDescriptor("count", int, default=0))(lambda word, count: count.update(1) or [word])
     counts = env.from_source(hf.KafkaSource("in", {"bootstrap.servers": broker.address})).key_by(str).flat_map(counter, uid="counter")
     counts.sink_to(hf.KafkaSink("out", {"bootstrap.servers": broker.address, "linger.ms": 300}), uid="out")

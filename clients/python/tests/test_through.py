@@ -122,7 +122,7 @@ def test_records_behind_the_topic_are_as_late_as_before_it():
 
 @pytest.mark.parametrize(("build", "why"), [
     (lambda env, read: env.enable_checkpointing(1000) and read.key_by(str).through("t"), "needs a KafkaTopic"),
-    (lambda env, read: read.key_by(str).through(topic("t")), "the job has none; enable them"),
+    (lambda env, read: env.disable_checkpointing() and read.key_by(str).through(topic("t")), "the job has none; enable them"),
     (lambda env, read: env.enable_checkpointing(1000) and read.key_by(str).through(topic("in")), "'source' uses as well"),
     (lambda env, read: env.enable_checkpointing(1000) and (
         read.key_by(str).through(topic("t")), read.sink_to(hf.KafkaSink("t", {"bootstrap.servers": "k:1"}))

@@ -243,6 +243,8 @@ def main():
     env.set_parallelism(args.parallelism)
     if args.checkpoint_interval:
         env.enable_checkpointing(args.checkpoint_interval, MODES[args.mode])
+    else:
+        env.disable_checkpointing()
     if args.backend:
         env.set_state_backend(args.backend)
     if args.checkpoint_dir:

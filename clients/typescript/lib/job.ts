@@ -14,11 +14,11 @@ import type { Declarations } from "./state.js"
 export interface JobOptions {
   name: string
   /**
-   * Makes the job exactly-once from end to end. It takes a checkpoint every second, Kafka sources start at the earliest offsets,
-   * and Kafka sinks write exactly once. An interval, a start or a guarantee that the program sets stays.
+   * A job is exactly-once by default. With `false`, Kafka sinks that set no guarantee are at-least-once. `true` also turns
+   * checkpoints on in a job that has chosen Flink's rules.
    */
   exactlyOnce?: boolean
-  /** The checkpoint interval in ms. Operator state and sink guarantees need checkpoints. */
+  /** The checkpoint interval in ms. The default is 1000, and 0 turns checkpoints off. */
   checkpointInterval?: number
   parallelism?: number | "auto"
   /** The number of key groups. A new job gets 720 on `rocksdb`, and otherwise 128. */

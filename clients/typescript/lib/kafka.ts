@@ -15,7 +15,7 @@ export interface KafkaSourceOptions extends KafkaOptions {
   groupId?: string
   /**
    * Where a job without a checkpoint starts reading. The default is the group's offsets. Without those, `auto.offset.reset`
-   * applies, which defaults to the end, or to the start in a job with `exactlyOnce`. The source of a table starts at the
+   * applies, which defaults to the start, or to the end in a job without checkpoints. The source of a table starts at the
    * earliest offsets.
    */
   start?: KafkaOffsets

@@ -50,7 +50,7 @@ export interface KafkaOptions extends OperatorOptions {
 export interface KafkaSinkOptions extends KafkaOptions {
   /** The topics. A record without a topic goes to the first one. With exactly-once, records may name only these topics. */
   topics: string | string[]
-  /** The default is `none`, or `exactly-once` in a job with `exactlyOnce`. All but `none` need checkpoints. */
+  /** The default is the job's guarantee, usually `exactly-once`. All but `none` need checkpoints. */
   guarantee?: "none" | "at-least-once" | "exactly-once"
 }
 

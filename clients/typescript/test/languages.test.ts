@@ -46,7 +46,6 @@ test("the table of languages is true", async () => {
     "inside `top`": yesNo(ranking?.onError?.deadLetters),
     "generated records": yesNo(declares(/datagen|generat/i)),
     "files of the program": yesNo(!source?.kafkaSource),
-    "no committed offsets": source?.kafkaSource?.start?.mode.includes("earliest") ? "earliest" : "latest",
     "at-least-once": yesNo(sink?.kafkaSink?.properties.format && sink.kafkaSink.guarantee === "at-least-once"),
     "`Prefetch`": yesNo(declares(/prefetch/i)),
     "Avro in the program": yesNo(!source?.kafkaSource?.properties.format),

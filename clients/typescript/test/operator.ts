@@ -187,7 +187,7 @@ function job(): hf.Job {
   return output.print().job({
     name: flags.job,
     parallelism: Number(flags.parallelism),
-    checkpointInterval: Number(flags["checkpoint-interval"]) || undefined,
+    checkpointInterval: Number(flags["checkpoint-interval"]) || 0,
     settings: {
       "execution.checkpointing.mode": flags.mode.toUpperCase().replaceAll("-", "_"),
       "execution.checkpointing.dir": flags["checkpoint-dir"] || undefined,

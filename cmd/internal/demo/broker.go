@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 )
 
 // retryPause is the time between two attempts to reach a broker, which may still be starting.
@@ -25,7 +27,7 @@ func ServeBroker(ctx context.Context, address string, topics []string, ready fun
 		return fmt.Errorf("the broker has no logins, so its host must be localhost or another loopback address, got %q", address)
 	}
 	listen := func(string, string) (net.Listener, error) { return net.Listen("tcp", resolved.String()) }
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.ListenFn(listen), kfake.SeedTopics(1, topics...))
+	broker, err := fakekafka.New(kfake.NumBrokers(1), kfake.ListenFn(listen), kfake.SeedTopics(1, topics...))
 	if err != nil {
 		return fmt.Errorf("start the broker: %w", err)
 	}

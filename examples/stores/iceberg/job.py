@@ -32,7 +32,7 @@ CATALOG.create_namespace_if_not_exists("shop")
 # PyIceberg would retry a failed commit without checking the position again. Holdfast retries the whole batch instead.
 CATALOG.create_table_if_not_exists("shop.sales", SCHEMA, properties={"commit.retry.num-retries": "0"})
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 movements = env.from_source(hf.FileSource("movements", hf.Csv(), watch=timedelta(seconds=1)), Item, uid="movements")
 env.sql(QUERY, Item, uid="sales", movements=movements).sink_committed(store, uid="iceberg")
 env.execute("sales-to-iceberg")

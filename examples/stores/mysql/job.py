@@ -30,7 +30,7 @@ def store(batch: hf.Committed[hf.Change[Item]]) -> None:
         db.commit()
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 movements = env.from_source(hf.FileSource("movements", hf.Csv(), watch=timedelta(seconds=1)), Item, uid="movements")
 env.sql(QUERY, hf.Change[Item], key="product", uid="stock", movements=movements).sink_committed(store, uid="mysql")
 env.execute("stock-to-mysql")

@@ -35,7 +35,7 @@ def store(batch: hf.Committed[hf.Change[Item]]) -> None:
         pipe.execute()
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 movements = env.from_source(hf.FileSource("movements", hf.Csv(), watch=timedelta(seconds=1)), Item, uid="movements")
 env.sql(QUERY, hf.Change[Item], key="product", uid="stock", movements=movements).sink_committed(store, uid="redis")
 env.execute("stock-to-redis")

@@ -20,6 +20,8 @@ func (j Job) Environment() *holdfast.StreamExecutionEnvironment {
 		env.SetNumRetainedCheckpoints(3)
 		// A fault that lasts is no reason to give up.
 		env.SetTolerableCheckpointFailureNumber(1 << 20)
+	} else {
+		env.DisableCheckpointing()
 	}
 	env.SetRestartStrategy(holdfast.FixedDelayRestart(1<<20, 50*time.Millisecond))
 	env.SetStateBackend(holdfast.NamedStateBackend{Name: j.Backend})

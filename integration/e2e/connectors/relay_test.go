@@ -104,7 +104,7 @@ func (r *relayRig) check(want []string) {
 // The kill comes after records were processed and before a checkpoint has them, so a weaker sink would repeat them.
 func TestExactlyOnce_ExistingRecordsAreWrittenOnceThroughAKill(t *testing.T) {
 	eachRelay(t, func(r *relayRig) {
-		env := []string{"ONCE=1", "HOLDFAST_RELEASE=v1", "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 h"}
+		env := []string{"HOLDFAST_RELEASE=v1", "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=1 h"}
 		existing := r.produce()
 		program := r.start(env...)
 		r.awaitText(program.Log, "sink out: exactly once", "may repeat records: the program prints")
@@ -128,15 +128,28 @@ func TestExactlyOnce_AJobSaysWhatItLacksAndANewVersionTurnsItOn(t *testing.T) {
 			return func() string { return r.cluster.CommandLine().Must(append([]string{"describe", r.name}, args...)...) }
 		}
 		r.produce()
-		old := r.start("HOLDFAST_RELEASE=v1")
+		old := r.start("HOLDFAST_RELEASE=v1", "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=0")
 		r.awaitText(old.Log, "sink out: may lose records: checkpoints are off", "20 records before it are not read")
-		r.awaitText(describe(), "out: may lose records: checkpoints are off; enable exactly-once (pipeline.exactly-once)")
+		r.awaitText(describe(), "out: may lose records: checkpoints are off; set execution.checkpointing.interval")
 		before := r.produce()
 		r.check(before)
-		r.awaitText(r.start("HOLDFAST_RELEASE=v2", "ONCE=1").Log, "sink out: exactly once")
+		r.awaitText(r.start("HOLDFAST_RELEASE=v2").Log, "sink out: exactly once")
 		r.awaitRunning("v2")
 		r.awaitText(describe(), "out: exactly once", "every 1")
 		r.awaitText(describe("-o", "json"), `"guarantee": "EXACTLY_ONCE"`, `"text": "exactly once"`)
+		r.check(append(before, r.produce()...))
+	})
+}
+
+func TestExactlyOnce_AVersionThatFindsNoPositionsRepeatsNothing(t *testing.T) {
+	eachRelay(t, func(r *relayRig) {
+		r.produce()
+		old := r.start("HOLDFAST_RELEASE=v1", "HOLDFAST_EXECUTION_CHECKPOINTING_INTERVAL=0")
+		r.awaitText(old.Log, "20 records before it are not read")
+		before := r.produce()
+		r.check(before)
+		old.Kill()
+		r.awaitText(r.start("HOLDFAST_RELEASE=v2", "ONCE=1").Log, "sink out: exactly once", "continues at the end")
 		r.check(append(before, r.produce()...))
 	})
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/holdfast-io/holdfast/clients/go/sink"
 	"github.com/holdfast-io/holdfast/clients/go/source"
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	holdfastv1 "github.com/holdfast-io/holdfast/proto/holdfast/v1"
 )
@@ -65,7 +66,7 @@ func startRig(t *testing.T, o harness.Options) *rig {
 // startBroker returns a rig that has no nodes yet.
 func startBroker(t *testing.T, topics ...string) *rig {
 	t.Helper()
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(2, topics...))
+	broker, err := fakekafka.New(kfake.NumBrokers(1), kfake.SeedTopics(2, topics...))
 	require.NoError(t, err)
 	t.Cleanup(broker.Close)
 	producer, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...))

@@ -34,7 +34,6 @@ func keyOf(record string) string {
 
 func joinInGo() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	brokers := gokafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}
 	read := func(uid string) *holdfast.DataStream[string] {
 		source := gokafka.NewSource(os.Getenv(strings.ToUpper(uid)), brokers)

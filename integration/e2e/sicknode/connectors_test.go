@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 )
 
@@ -159,7 +160,7 @@ func copyAfterLogin(r *rig, _ int) *job {
 		writeSecret(r.t, n, "kafka", password)
 		options = append(options, kfake.Superuser("PLAIN", n.Name, password))
 	}
-	broker, err := kfake.NewCluster(options...)
+	broker, err := fakekafka.New(options...)
 	require.NoError(r.t, err)
 	r.t.Cleanup(broker.Close)
 	r.refuseLogin = func(user string) { refuse(broker, user) }

@@ -55,6 +55,8 @@ func Run(ctx context.Context, cfg harness.OperatorConfig, options ...holdfast.Op
 		if cfg.TimeoutMs > 0 {
 			env.SetCheckpointTimeout(time.Duration(cfg.TimeoutMs) * time.Millisecond)
 		}
+	} else {
+		env.DisableCheckpointing()
 	}
 	setBackend(env, cfg)
 	setStorage(env, cfg)

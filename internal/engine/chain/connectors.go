@@ -83,12 +83,13 @@ func (n *Node) hasSourceState() bool {
 	return here || onNodes
 }
 
-// ImpliesCheckpoints reports whether one of the job's sources or sinks turns checkpoints on, even if the program does not enable
-// checkpoints.
-func (g *Graph) ImpliesCheckpoints() bool {
+// impliesCheckpoints reports whether a source, a sink or a query turns checkpoints on, even if the program leaves them off.
+func (g *Graph) impliesCheckpoints() bool {
+	needs := func(n *Node) bool {
+		return n.hasSourceState() || isConnectorSink(n.SinkConnector()) || n.Declares != nil
+	}
 	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
-	return slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.hasSourceState() || isConnectorSink(n.SinkConnector()) }) ||
-		slices.ContainsFunc(actions, func(a ErrorAction) bool { return isConnectorSink(a.sink) })
+	return slices.ContainsFunc(g.Nodes, needs) || slices.ContainsFunc(actions, func(a ErrorAction) bool { return isConnectorSink(a.sink) })
 }
 
 // rowLetters is a sink that writes dead letters as rows.

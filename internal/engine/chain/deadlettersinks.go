@@ -3,7 +3,6 @@ package chain
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 
@@ -96,34 +95,18 @@ func (g *Graph) addLetterSinks(head *Node, owner, name string, a ErrorAction) er
 	return nil
 }
 
-// NamesLetterTopic reports whether an action writes dead letters to a topic that is only named, and so has the job's guarantee.
-func (g *Graph) NamesLetterTopic() bool {
-	actions := append(slices.Collect(maps.Values(g.Policies)), g.RecordErrorAction())
-	return slices.ContainsFunc(actions, func(a ErrorAction) bool { return a.topic != "" })
-}
-
-// letterGuarantee returns the job's guarantee. A job is exactly-once if it says so, or if one of its sinks is.
-func (g *Graph) letterGuarantee() sink.DeliveryGuarantee {
-	isExactlyOnce := func(n *Node) bool {
-		if n.SinkConnector() == nil || n.takesLetters() {
-			return false
-		}
-		spec, _ := n.SinkConnector().Spec() // the sink's own operator reports the error
-		return spec.Guarantee == sink.ExactlyOnce
+// letterGuarantee returns the guarantee of a dead-letter topic, which is the job's.
+func (g *Graph) letterGuarantee(topic string) sink.DeliveryGuarantee {
+	repeats := writing([]string{topic}, holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE)
+	if g.guarantee() == sink.ExactlyOnce && slices.ContainsFunc(g.Running.GetOperators(), repeats) {
+		return sink.AtLeastOnce
 	}
-	switch {
-	case g.Checkpoint.GetIntervalMs() == 0:
-		return sink.None
-	case g.RepeatsLetters || g.Checkpoint.GetMode() == holdfastv1.CheckpointMode_CHECKPOINT_MODE_AT_LEAST_ONCE:
-	case g.ExactlyOnce || slices.ContainsFunc(g.Nodes, isExactlyOnce):
-		return sink.ExactlyOnce
-	}
-	return sink.AtLeastOnce
+	return g.guarantee()
 }
 
 // letterTopic returns the sink for a topic on the cluster of a source.
 func (g *Graph) letterTopic(topic string, n *Node) (sink.Sink, error) {
-	src, guarantee := n.Source.Connector, g.letterGuarantee()
+	src, guarantee := n.Source.Connector, g.letterGuarantee(topic)
 	if unresolved := g.Unresolved[n.UID]; unresolved != nil && guarantee == sink.ExactlyOnce {
 		src = unresolved
 	}
@@ -140,7 +123,7 @@ func (g *Graph) letterTopic(topic string, n *Node) (sink.Sink, error) {
 }
 
 func (g *Graph) deadLetterSink(a ErrorAction, n *Node) (_ sink.Sink, err error) {
-	src, to := n.Source.Connector, forJob(g, a.sink)
+	src, to := n.Source.Connector, g.sinkForJob(a.sink)
 	if IsNilValue(to) {
 		if a.topic == "" {
 			return nil, errors.New("execution.record-errors.action is dead-letter: name a topic with execution.record-errors.dead-letter-topic, or use env.OnRecordError(holdfast.DeadLetter(...))")

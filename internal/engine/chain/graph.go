@@ -24,15 +24,12 @@ type Graph struct {
 	Checkpoint               *holdfastv1.CheckpointConfig
 	Log                      *slog.Logger
 	StrictTime               bool
-	// ExactlyOnce is pipeline.exactly-once: see ApplyExactlyOnce.
-	ExactlyOnce bool
+	Guarantees
 	// MaxIdleLag is 0 if the default of the nodes applies.
 	MaxIdleLag time.Duration
 
 	// SortsKeys is set once the job has been submitted, if it stores the JSON keys of a program in the simple mode with sorted fields.
 	SortsKeys bool
-	// RepeatsLetters is set if the running job writes its dead-letter topics at least once, and this program must be able to join it.
-	RepeatsLetters bool
 	// Unresolved has, by uid, copies of the Kafka sources of a node whose properties still refer to their secrets.
 	Unresolved map[string]source.Source
 	// RecordErrors is the job's action for failed records, or nil if ErrorSettings determine the action.

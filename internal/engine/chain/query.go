@@ -65,13 +65,10 @@ func (n *Node) FollowInQuery() map[string]string {
 	return properties
 }
 
-// SettleQueries gives a complete job with a query its checkpoints, and removes the sources that only queries read.
+// SettleQueries removes the sources of a complete job that only queries read.
 func (g *Graph) SettleQueries() {
 	if !slices.ContainsFunc(g.Nodes, func(n *Node) bool { return n.Declares != nil }) {
 		return
-	}
-	if g.Checkpoint.GetIntervalMs() == 0 {
-		g.Checkpoint.IntervalMs = exactlyOnceIntervalMs
 	}
 	reader := map[*Node]*Node{}
 	for _, n := range g.Nodes {

@@ -50,7 +50,8 @@ func SinkTo[T any](s *Stream[T], uid string, sk sink.Sink, serialize func(T, *si
 			return nil, fmt.Errorf("open %s: %w", uid, err)
 		}
 		k := &serializing[T]{serialize: serialize, room: []byte{}, out: out, here: here, tap: b.Task.Tap(uid), anyTime: isConnectorSink(sk)}
-		if b.Runtime.EventTime() {
+		k.inherits = !b.Runtime.EventTime()
+		if !k.inherits || traits.WritesTopics(traits.OfSink(n.Sink.Spec)) {
 			k.time = b.Task.Timestamp
 		}
 		if n.upserts() {
@@ -191,6 +192,8 @@ type serializing[T any] struct {
 	// `time` returns the current value's timestamp, which becomes the record's timestamp. If `time` is nil, the record gets the
 	// time of writing.
 	time func() int64
+	// `inherits` is set in a job without event time, where 0 means that a record has no timestamp.
+	inherits bool
 	// anyTime is set if the sink takes times before 1970, which Kafka does not.
 	anyTime bool
 	// `upserts` is nil unless the sink accepts withdrawals.
@@ -207,7 +210,7 @@ func (s *serializing[T]) add(v T) error {
 		return fmt.Errorf("serialize: %w", err)
 	}
 	if s.time != nil && r.Timestamp.IsZero() {
-		if at := s.time(); at >= 0 || s.anyTime {
+		if at := s.time(); at > 0 || !s.inherits && (at == 0 || s.anyTime) {
 			r.Timestamp = time.UnixMilli(at)
 		}
 	}

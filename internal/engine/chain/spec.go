@@ -112,6 +112,10 @@ func (g *Graph) sinkSpec(sk sink.Sink) (*holdfastv1.SinkSpec, error) {
 		return nil, err
 	}
 	out := &holdfastv1.SinkSpec{Connector: s.Connector, Topics: s.Topics, Properties: s.Properties, Managed: s.Managed}
+	if s.Guarantee == sink.None && followsJob(sk) && !g.runsWith(writing(s.Topics, holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE)) {
+		// A type of the program embeds the sink, and may have its own Open. So the program writes, and checkpoints wait for it.
+		s.Guarantee = min(g.guarantee(), sink.AtLeastOnce)
+	}
 	switch s.Guarantee {
 	case sink.None:
 		out.DeliveryGuarantee = holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_NONE

@@ -31,7 +31,10 @@ func (e *Environment) readDefaults(r *config.Result) {
 	if e.defaults.set("pipeline.max-idle-lag") {
 		e.MaxIdleLag = e.defaults.job.Time.MaxIdleLag
 	}
-	e.ExactlyOnce = e.defaults.job.ExactlyOnce
+	if e.defaults.set("pipeline.exactly-once") {
+		e.ExactlyOnce, e.AtLeastOnce = e.defaults.job.ExactlyOnce, !e.defaults.job.ExactlyOnce
+	}
+	e.LeavesCheckpoints = e.defaults.job.Time.FlinkSemantics || e.defaults.set("execution.checkpointing.interval")
 	e.ErrorSettings = e.defaults.job.RecordErrors
 	e.readCheckpointing()
 	e.Restore = e.defaults.restoreFrom()

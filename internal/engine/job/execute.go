@@ -60,7 +60,7 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 		Spec: spec, SubmissionId: e.SubmissionID, Restore: e.Restore, TakesPartitioner: true, Release: e.submission.release,
 		Fresh: e.submission.fresh, ReplacesGeneration: e.submission.replaces, DroppedStates: e.submission.dropped,
 		OwnParallelism: e.OwnParallelism(), StandsBy: standsBy, DefaultIncremental: !e.IncrementalSet,
-		NeedsEmptyTargets: e.submission.needsEmptyTargets,
+		NeedsEmptyTargets: e.submission.needsEmptyTargets, DefaultSinks: e.DefaultSinks(),
 	}
 	for addresses := slot.NewAddresses(e.Addresses); ; {
 		if err := e.executeOnce(ctx, addresses, request); !isSuperseded(err) {
@@ -74,6 +74,10 @@ func (e *Environment) execute(ctx context.Context, spec *holdfastv1.JobSpec, sta
 // executeOnce runs one generation of the job, from its submission until the generation or the job ends.
 func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses, request *holdfastv1.SubmitRequest) error {
 	spec := request.GetSpec()
+	var err error
+	if request.Logins, err = e.logins(ctx); err != nil {
+		return err
+	}
 	submitted, err := e.submit(ctx, addresses, request)
 	if err != nil {
 		return err
@@ -85,6 +89,11 @@ func (e *Environment) executeOnce(ctx context.Context, addresses *slot.Addresses
 	jobID := submitted.GetJobId()
 	e.settleSinks(submitted.GetSpec())
 	e.settleJoins(submitted.GetSpec())
+	if len(request.Logins) > 0 {
+		lending, stop := context.WithCancel(ctx)
+		defer stop()
+		go e.lendLogins(lending, addresses, &holdfastv1.LendLoginsRequest{Job: spec.GetName(), Logins: request.Logins})
+	}
 	e.SortsKeys = traits.SortsKeys(submitted.GetSpec())
 	r := &reporter{env: e, addresses: addresses, jobID: jobID, busy: new(atomic.Int32), publishes: through.Reset(e.Graph) || publishes(spec)}
 	r.boundedFiles = e.onNode != nil && readprogress.AllBounded(submitted.GetSpec())

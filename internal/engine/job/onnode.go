@@ -103,10 +103,8 @@ func (e *Environment) Ready() bool { return e.health.ready() }
 
 // ExecuteOnNode is like Execute, for an environment created by OnNode.
 func (e *Environment) ExecuteOnNode(ctx context.Context) error {
-	if e.NamesLetterTopic() {
-		if err := e.keepLetterGuarantee(ctx); err != nil {
-			return err
-		}
+	if err := e.findRunning(ctx); err != nil {
+		return err
 	}
 	spec, err := e.Spec(e.JobName)
 	if err != nil {

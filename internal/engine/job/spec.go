@@ -17,16 +17,10 @@ import (
 
 var jobNamePattern = regexp.MustCompile(`^[A-Za-z0-9_-][A-Za-z0-9._ -]{0,127}$`)
 
-// impliedIntervalMs is the checkpoint interval of a job that sets none, but whose connectors need checkpoints.
-const impliedIntervalMs = 10_000
-
 // Spec checks the graph and builds the job's specification.
 func (e *Environment) Spec(name string) (*holdfastv1.JobSpec, error) {
-	e.ApplyExactlyOnce()
+	e.ApplyGuarantees()
 	e.SettleQueries()
-	if e.Checkpoint.GetIntervalMs() == 0 && e.ImpliesCheckpoints() {
-		e.Checkpoint.IntervalMs = impliedIntervalMs
-	}
 	problems := append([]error{}, e.Problems...)
 	problems = append(problems, e.CheckPolicies(), e.AddDeadLetters())
 	if !jobNamePattern.MatchString(name) {

@@ -101,7 +101,7 @@ func find(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits
 func (s *session) discover(ctx context.Context, src source.Source, ask *holdfastv1.DiscoverSplits) *holdfastv1.SplitsFound {
 	found := &holdfastv1.SplitsFound{OperatorUid: ask.GetOperatorUid(), RequestId: ask.GetRequestId()}
 	options := source.DiscoverOptions{ResolveOffsets: ask.GetResolveOffsets(), NewAtFirstOffset: ask.GetNewAtFirstOffset(),
-		WithoutGroup: ask.GetWithoutGroup(), Restored: ask.GetRequestId() == 0 && len(ask.GetKnown()) > 0, Logger: s.log}
+		AtEnd: ask.GetAtEnd(), WithoutGroup: ask.GetWithoutGroup(), Restored: ask.GetRequestId() == 0 && len(ask.GetKnown()) > 0, Logger: s.log}
 	options.Created = func(topic string, id [16]byte) {
 		found.CreatedTopics = append(found.CreatedTopics, &holdfastv1.CreatedTopic{Topic: topic, TopicId: id[:]})
 	}

@@ -53,7 +53,7 @@ func startPoller(ctx context.Context, a *attempt, src source.Source) *poller {
 		Open: source.OpenOptions{
 			Splits: slices.Clone(a.read.splits), CheckpointsEnabled: a.checkpoints(), AcceptGap: a.assign.GetAcceptGap(), Logger: a.log,
 			JobID: a.slot.cfg.JobID, Subtask: int(a.assign.GetSubtaskIndex()), Parallelism: int(a.assign.GetParallelism()), Attempt: a.id,
-			State: a.source.elements, StateBytes: a.slot.limits.operatorState, InOrder: a.assign.GetReadsInOrder(),
+			State: a.source.elements, StateBytes: a.slot.limits.operatorState, InOrder: a.assign.GetReadsInOrder(), AtEnd: a.assign.GetStartsAtEnd(),
 		},
 		MostRecords: a.slot.cfg.BatchRecords,
 		Stateful:    a.source.kept,

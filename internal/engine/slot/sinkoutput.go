@@ -144,7 +144,8 @@ func (o *SinkOutput) check(r *sink.Record) (uint32, error) {
 	}
 	i := slices.Index(o.topics, r.Topic)
 	if i < 0 {
-		return 0, fmt.Errorf("a record names the topic %q, but the sink declares %q: the host publishes to declared topics only, so declare the topic (kafka.Sink.WithTopics)", r.Topic, o.topics)
+		return 0, fmt.Errorf("a record names the topic %q, but the sink declares %q: the host publishes to declared topics only, so declare the topic "+
+			"(kafka.Sink.WithTopics). If the topics are not known in advance, give the sink the guarantee at-least-once, which may repeat records", r.Topic, o.topics)
 	}
 	return uint32(i), nil
 }

@@ -76,6 +76,14 @@ func (t *topicSink) Spec() (sink.Spec, error) {
 	return t.sink().Spec()
 }
 
+// Secrets implements sink.Lender.
+func (t *topicSink) Secrets(ctx context.Context, mayReadFiles bool) (map[string][]byte, error) {
+	if lender, ok := t.sink().(sink.Lender); ok {
+		return lender.Secrets(ctx, mayReadFiles)
+	}
+	return nil, nil
+}
+
 // Open implements sink.Sink.
 func (t *topicSink) Open(ctx context.Context, options sink.OpenOptions) (sink.Writer, error) {
 	return t.sink().Open(ctx, options)

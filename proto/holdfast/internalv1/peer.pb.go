@@ -3368,6 +3368,86 @@ func (x *WriteKeyedStateResponse) GetSnapshots() map[string]*v1.StateSnapshot {
 	return nil
 }
 
+type KeepLoginsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Lent          *v1.LendLoginsRequest  `protobuf:"bytes,1,opt,name=lent,proto3" json:"lent,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepLoginsRequest) Reset() {
+	*x = KeepLoginsRequest{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepLoginsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepLoginsRequest) ProtoMessage() {}
+
+func (x *KeepLoginsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepLoginsRequest.ProtoReflect.Descriptor instead.
+func (*KeepLoginsRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *KeepLoginsRequest) GetLent() *v1.LendLoginsRequest {
+	if x != nil {
+		return x.Lent
+	}
+	return nil
+}
+
+type KeepLoginsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepLoginsResponse) Reset() {
+	*x = KeepLoginsResponse{}
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepLoginsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepLoginsResponse) ProtoMessage() {}
+
+func (x *KeepLoginsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_internal_v1_peer_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepLoginsResponse.ProtoReflect.Descriptor instead.
+func (*KeepLoginsResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_internal_v1_peer_proto_rawDescGZIP(), []int{48}
+}
+
 var File_holdfast_internal_v1_peer_proto protoreflect.FileDescriptor
 
 const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
@@ -3636,11 +3716,14 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\tsnapshots\x18\x01 \x03(\v2<.holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntryR\tsnapshots\x1aX\n" +
 	"\x0eSnapshotsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x120\n" +
-	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x01*I\n" +
+	"\x05value\x18\x02 \x01(\v2\x1a.holdfast.v1.StateSnapshotR\x05value:\x028\x01\"G\n" +
+	"\x11KeepLoginsRequest\x122\n" +
+	"\x04lent\x18\x01 \x01(\v2\x1e.holdfast.v1.LendLoginsRequestR\x04lent\"\x14\n" +
+	"\x12KeepLoginsResponse*I\n" +
 	"\aVerdict\x12\x17\n" +
 	"\x13VERDICT_UNSPECIFIED\x10\x00\x12\x10\n" +
 	"\fVERDICT_NODE\x10\x01\x12\x13\n" +
-	"\x0fVERDICT_SERVICE\x10\x022\xb0\v\n" +
+	"\x0fVERDICT_SERVICE\x10\x022\x91\f\n" +
 	"\vPeerService\x12Z\n" +
 	"\aPropose\x12$.holdfast.internal.v1.ProposeRequest\x1a%.holdfast.internal.v1.ProposeResponse(\x010\x01\x12h\n" +
 	"\rReportStreams\x12*.holdfast.internal.v1.ReportStreamsRequest\x1a+.holdfast.internal.v1.ReportStreamsResponse\x12\\\n" +
@@ -3649,7 +3732,9 @@ const file_holdfast_internal_v1_peer_proto_rawDesc = "" +
 	"\tReadState\x12&.holdfast.internal.v1.ReadStateRequest\x1a'.holdfast.internal.v1.ReadStateResponse\x12Y\n" +
 	"\bReadFile\x12%.holdfast.internal.v1.ReadFileRequest\x1a&.holdfast.internal.v1.ReadFileResponse\x12p\n" +
 	"\x0fWriteKeyedState\x12,.holdfast.internal.v1.WriteKeyedStateRequest\x1a-.holdfast.internal.v1.WriteKeyedStateResponse0\x01\x12k\n" +
-	"\x0eCheckDirectory\x12+.holdfast.internal.v1.CheckDirectoryRequest\x1a,.holdfast.internal.v1.CheckDirectoryResponse\x12b\n" +
+	"\x0eCheckDirectory\x12+.holdfast.internal.v1.CheckDirectoryRequest\x1a,.holdfast.internal.v1.CheckDirectoryResponse\x12_\n" +
+	"\n" +
+	"KeepLogins\x12'.holdfast.internal.v1.KeepLoginsRequest\x1a(.holdfast.internal.v1.KeepLoginsResponse\x12b\n" +
 	"\vFindOffsets\x12(.holdfast.internal.v1.FindOffsetsRequest\x1a).holdfast.internal.v1.FindOffsetsResponse\x12V\n" +
 	"\aInspect\x12$.holdfast.internal.v1.InspectRequest\x1a%.holdfast.internal.v1.InspectResponse\x12Y\n" +
 	"\bExchange\x12#.holdfast.internal.v1.ExchangeFrame\x1a$.holdfast.internal.v1.ExchangeAnswer(\x010\x01\x12M\n" +
@@ -3671,7 +3756,7 @@ func file_holdfast_internal_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_internal_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
+var file_holdfast_internal_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 51)
 var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(Verdict)(0),                    // 0: holdfast.internal.v1.Verdict
 	(*CopyHistoryRequest)(nil),      // 1: holdfast.internal.v1.CopyHistoryRequest
@@ -3721,48 +3806,51 @@ var file_holdfast_internal_v1_peer_proto_goTypes = []any{
 	(*ReadFileResponse)(nil),        // 45: holdfast.internal.v1.ReadFileResponse
 	(*WriteKeyedStateRequest)(nil),  // 46: holdfast.internal.v1.WriteKeyedStateRequest
 	(*WriteKeyedStateResponse)(nil), // 47: holdfast.internal.v1.WriteKeyedStateResponse
-	nil,                             // 48: holdfast.internal.v1.HistoryFrame.JobsEntry
-	nil,                             // 49: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	(*v1.OutputBatch)(nil),          // 50: holdfast.v1.OutputBatch
-	(*CommandResult)(nil),           // 51: holdfast.internal.v1.CommandResult
-	(*v1.Error)(nil),                // 52: holdfast.v1.Error
-	(*v1.NodeProblem)(nil),          // 53: holdfast.v1.NodeProblem
-	(*v1.RecordPlace)(nil),          // 54: holdfast.v1.RecordPlace
-	(*v1.Process)(nil),              // 55: holdfast.v1.Process
-	(*v1.StateTransfer)(nil),        // 56: holdfast.v1.StateTransfer
-	(*v1.SubtaskFlow)(nil),          // 57: holdfast.v1.SubtaskFlow
-	(*v1.SeekTarget)(nil),           // 58: holdfast.v1.SeekTarget
-	(*v1.SplitsFound)(nil),          // 59: holdfast.v1.SplitsFound
-	(*v1.Peek)(nil),                 // 60: holdfast.v1.Peek
-	(*v1.JobMetric)(nil),            // 61: holdfast.v1.JobMetric
-	(*v1.LogLine)(nil),              // 62: holdfast.v1.LogLine
-	(*v1.RecordSample)(nil),         // 63: holdfast.v1.RecordSample
-	(*v1.JobSample)(nil),            // 64: holdfast.v1.JobSample
-	(*v1.StateSnapshot)(nil),        // 65: holdfast.v1.StateSnapshot
+	(*KeepLoginsRequest)(nil),       // 48: holdfast.internal.v1.KeepLoginsRequest
+	(*KeepLoginsResponse)(nil),      // 49: holdfast.internal.v1.KeepLoginsResponse
+	nil,                             // 50: holdfast.internal.v1.HistoryFrame.JobsEntry
+	nil,                             // 51: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	(*v1.OutputBatch)(nil),          // 52: holdfast.v1.OutputBatch
+	(*CommandResult)(nil),           // 53: holdfast.internal.v1.CommandResult
+	(*v1.Error)(nil),                // 54: holdfast.v1.Error
+	(*v1.NodeProblem)(nil),          // 55: holdfast.v1.NodeProblem
+	(*v1.RecordPlace)(nil),          // 56: holdfast.v1.RecordPlace
+	(*v1.Process)(nil),              // 57: holdfast.v1.Process
+	(*v1.StateTransfer)(nil),        // 58: holdfast.v1.StateTransfer
+	(*v1.SubtaskFlow)(nil),          // 59: holdfast.v1.SubtaskFlow
+	(*v1.SeekTarget)(nil),           // 60: holdfast.v1.SeekTarget
+	(*v1.SplitsFound)(nil),          // 61: holdfast.v1.SplitsFound
+	(*v1.Peek)(nil),                 // 62: holdfast.v1.Peek
+	(*v1.JobMetric)(nil),            // 63: holdfast.v1.JobMetric
+	(*v1.LogLine)(nil),              // 64: holdfast.v1.LogLine
+	(*v1.RecordSample)(nil),         // 65: holdfast.v1.RecordSample
+	(*v1.LendLoginsRequest)(nil),    // 66: holdfast.v1.LendLoginsRequest
+	(*v1.JobSample)(nil),            // 67: holdfast.v1.JobSample
+	(*v1.StateSnapshot)(nil),        // 68: holdfast.v1.StateSnapshot
 }
 var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	3,  // 0: holdfast.internal.v1.CopyHistoryResponse.frames:type_name -> holdfast.internal.v1.HistoryFrame
-	48, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
+	50, // 1: holdfast.internal.v1.HistoryFrame.jobs:type_name -> holdfast.internal.v1.HistoryFrame.JobsEntry
 	4,  // 2: holdfast.internal.v1.AddAgentRequest.agent:type_name -> holdfast.internal.v1.JoinRequest
 	12, // 3: holdfast.internal.v1.ExchangeFrame.records:type_name -> holdfast.internal.v1.ExchangeRecords
 	11, // 4: holdfast.internal.v1.ExchangeFrame.watermark:type_name -> holdfast.internal.v1.ExchangeWatermark
-	50, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
-	51, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
-	52, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
+	52, // 5: holdfast.internal.v1.ExchangeRecords.batch:type_name -> holdfast.v1.OutputBatch
+	53, // 6: holdfast.internal.v1.ProposeResponse.result:type_name -> holdfast.internal.v1.CommandResult
+	54, // 7: holdfast.internal.v1.ProposeResponse.error:type_name -> holdfast.v1.Error
 	21, // 8: holdfast.internal.v1.ReportStreamsRequest.streams:type_name -> holdfast.internal.v1.OperatorStream
 	20, // 9: holdfast.internal.v1.ReportStreamsRequest.in_hand:type_name -> holdfast.internal.v1.RecordInHand
 	43, // 10: holdfast.internal.v1.ReportStreamsRequest.memory_warning:type_name -> holdfast.internal.v1.MemoryWarning
 	19, // 11: holdfast.internal.v1.ReportStreamsRequest.lags:type_name -> holdfast.internal.v1.SubtaskLag
 	17, // 12: holdfast.internal.v1.ReportStreamsRequest.probes:type_name -> holdfast.internal.v1.ProbeResult
-	53, // 13: holdfast.internal.v1.ReportStreamsRequest.problems:type_name -> holdfast.v1.NodeProblem
+	55, // 13: holdfast.internal.v1.ReportStreamsRequest.problems:type_name -> holdfast.v1.NodeProblem
 	0,  // 14: holdfast.internal.v1.Suspect.verdict:type_name -> holdfast.internal.v1.Verdict
-	54, // 15: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
+	56, // 15: holdfast.internal.v1.RecordInHand.record:type_name -> holdfast.v1.RecordPlace
 	25, // 16: holdfast.internal.v1.OperatorStream.flow:type_name -> holdfast.internal.v1.StreamFlow
 	23, // 17: holdfast.internal.v1.OperatorStream.alignment:type_name -> holdfast.internal.v1.StreamAlignment
 	22, // 18: holdfast.internal.v1.OperatorStream.transfer:type_name -> holdfast.internal.v1.StreamTransfer
-	55, // 19: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
-	56, // 20: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
-	57, // 21: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
+	57, // 19: holdfast.internal.v1.OperatorStream.process:type_name -> holdfast.v1.Process
+	58, // 20: holdfast.internal.v1.StreamTransfer.transfer:type_name -> holdfast.v1.StateTransfer
+	59, // 21: holdfast.internal.v1.StreamFlow.flow:type_name -> holdfast.v1.SubtaskFlow
 	28, // 22: holdfast.internal.v1.ReportStreamsResponse.moves:type_name -> holdfast.internal.v1.StreamMove
 	24, // 23: holdfast.internal.v1.ReportStreamsResponse.slowest:type_name -> holdfast.internal.v1.SlowestSource
 	27, // 24: holdfast.internal.v1.ReportStreamsResponse.agents:type_name -> holdfast.internal.v1.StreamAgent
@@ -3770,50 +3858,53 @@ var file_holdfast_internal_v1_peer_proto_depIdxs = []int32{
 	18, // 26: holdfast.internal.v1.ReportStreamsResponse.suspects:type_name -> holdfast.internal.v1.Suspect
 	34, // 27: holdfast.internal.v1.ReadStateRequest.page:type_name -> holdfast.internal.v1.StatePage
 	36, // 28: holdfast.internal.v1.ReadStateResponse.rows:type_name -> holdfast.internal.v1.StateRow
-	58, // 29: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
-	59, // 30: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
-	60, // 31: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
-	61, // 32: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
-	62, // 33: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
-	63, // 34: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
-	49, // 35: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
-	64, // 36: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
-	65, // 37: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
-	14, // 38: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
-	16, // 39: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
-	29, // 40: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
-	31, // 41: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
-	33, // 42: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
-	44, // 43: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
-	46, // 44: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
-	37, // 45: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
-	39, // 46: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
-	41, // 47: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
-	10, // 48: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
-	4,  // 49: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
-	6,  // 50: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
-	8,  // 51: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
-	1,  // 52: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
-	15, // 53: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
-	26, // 54: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
-	30, // 55: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
-	32, // 56: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
-	35, // 57: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
-	45, // 58: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
-	47, // 59: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
-	38, // 60: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
-	40, // 61: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
-	42, // 62: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
-	13, // 63: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
-	5,  // 64: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
-	7,  // 65: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
-	9,  // 66: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
-	2,  // 67: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
-	53, // [53:68] is the sub-list for method output_type
-	38, // [38:53] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	60, // 29: holdfast.internal.v1.FindOffsetsRequest.to:type_name -> holdfast.v1.SeekTarget
+	61, // 30: holdfast.internal.v1.FindOffsetsResponse.found:type_name -> holdfast.v1.SplitsFound
+	62, // 31: holdfast.internal.v1.InspectRequest.peek:type_name -> holdfast.v1.Peek
+	63, // 32: holdfast.internal.v1.InspectResponse.metrics:type_name -> holdfast.v1.JobMetric
+	64, // 33: holdfast.internal.v1.InspectResponse.log_lines:type_name -> holdfast.v1.LogLine
+	65, // 34: holdfast.internal.v1.InspectResponse.samples:type_name -> holdfast.v1.RecordSample
+	51, // 35: holdfast.internal.v1.WriteKeyedStateResponse.snapshots:type_name -> holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry
+	66, // 36: holdfast.internal.v1.KeepLoginsRequest.lent:type_name -> holdfast.v1.LendLoginsRequest
+	67, // 37: holdfast.internal.v1.HistoryFrame.JobsEntry.value:type_name -> holdfast.v1.JobSample
+	68, // 38: holdfast.internal.v1.WriteKeyedStateResponse.SnapshotsEntry.value:type_name -> holdfast.v1.StateSnapshot
+	14, // 39: holdfast.internal.v1.PeerService.Propose:input_type -> holdfast.internal.v1.ProposeRequest
+	16, // 40: holdfast.internal.v1.PeerService.ReportStreams:input_type -> holdfast.internal.v1.ReportStreamsRequest
+	29, // 41: holdfast.internal.v1.PeerService.StateHash:input_type -> holdfast.internal.v1.StateHashRequest
+	31, // 42: holdfast.internal.v1.PeerService.ReadIndex:input_type -> holdfast.internal.v1.ReadIndexRequest
+	33, // 43: holdfast.internal.v1.PeerService.ReadState:input_type -> holdfast.internal.v1.ReadStateRequest
+	44, // 44: holdfast.internal.v1.PeerService.ReadFile:input_type -> holdfast.internal.v1.ReadFileRequest
+	46, // 45: holdfast.internal.v1.PeerService.WriteKeyedState:input_type -> holdfast.internal.v1.WriteKeyedStateRequest
+	37, // 46: holdfast.internal.v1.PeerService.CheckDirectory:input_type -> holdfast.internal.v1.CheckDirectoryRequest
+	48, // 47: holdfast.internal.v1.PeerService.KeepLogins:input_type -> holdfast.internal.v1.KeepLoginsRequest
+	39, // 48: holdfast.internal.v1.PeerService.FindOffsets:input_type -> holdfast.internal.v1.FindOffsetsRequest
+	41, // 49: holdfast.internal.v1.PeerService.Inspect:input_type -> holdfast.internal.v1.InspectRequest
+	10, // 50: holdfast.internal.v1.PeerService.Exchange:input_type -> holdfast.internal.v1.ExchangeFrame
+	4,  // 51: holdfast.internal.v1.PeerService.Join:input_type -> holdfast.internal.v1.JoinRequest
+	6,  // 52: holdfast.internal.v1.PeerService.AddAgent:input_type -> holdfast.internal.v1.AddAgentRequest
+	8,  // 53: holdfast.internal.v1.PeerService.RemoveAgent:input_type -> holdfast.internal.v1.RemoveAgentRequest
+	1,  // 54: holdfast.internal.v1.PeerService.CopyHistory:input_type -> holdfast.internal.v1.CopyHistoryRequest
+	15, // 55: holdfast.internal.v1.PeerService.Propose:output_type -> holdfast.internal.v1.ProposeResponse
+	26, // 56: holdfast.internal.v1.PeerService.ReportStreams:output_type -> holdfast.internal.v1.ReportStreamsResponse
+	30, // 57: holdfast.internal.v1.PeerService.StateHash:output_type -> holdfast.internal.v1.StateHashResponse
+	32, // 58: holdfast.internal.v1.PeerService.ReadIndex:output_type -> holdfast.internal.v1.ReadIndexResponse
+	35, // 59: holdfast.internal.v1.PeerService.ReadState:output_type -> holdfast.internal.v1.ReadStateResponse
+	45, // 60: holdfast.internal.v1.PeerService.ReadFile:output_type -> holdfast.internal.v1.ReadFileResponse
+	47, // 61: holdfast.internal.v1.PeerService.WriteKeyedState:output_type -> holdfast.internal.v1.WriteKeyedStateResponse
+	38, // 62: holdfast.internal.v1.PeerService.CheckDirectory:output_type -> holdfast.internal.v1.CheckDirectoryResponse
+	49, // 63: holdfast.internal.v1.PeerService.KeepLogins:output_type -> holdfast.internal.v1.KeepLoginsResponse
+	40, // 64: holdfast.internal.v1.PeerService.FindOffsets:output_type -> holdfast.internal.v1.FindOffsetsResponse
+	42, // 65: holdfast.internal.v1.PeerService.Inspect:output_type -> holdfast.internal.v1.InspectResponse
+	13, // 66: holdfast.internal.v1.PeerService.Exchange:output_type -> holdfast.internal.v1.ExchangeAnswer
+	5,  // 67: holdfast.internal.v1.PeerService.Join:output_type -> holdfast.internal.v1.JoinResponse
+	7,  // 68: holdfast.internal.v1.PeerService.AddAgent:output_type -> holdfast.internal.v1.AddAgentResponse
+	9,  // 69: holdfast.internal.v1.PeerService.RemoveAgent:output_type -> holdfast.internal.v1.RemoveAgentResponse
+	2,  // 70: holdfast.internal.v1.PeerService.CopyHistory:output_type -> holdfast.internal.v1.CopyHistoryResponse
+	55, // [55:71] is the sub-list for method output_type
+	39, // [39:55] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_internal_v1_peer_proto_init() }
@@ -3846,7 +3937,7 @@ func file_holdfast_internal_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_internal_v1_peer_proto_rawDesc), len(file_holdfast_internal_v1_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   49,
+			NumMessages:   51,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -27,6 +27,7 @@ const (
 	PeerService_ReadFile_FullMethodName        = "/holdfast.internal.v1.PeerService/ReadFile"
 	PeerService_WriteKeyedState_FullMethodName = "/holdfast.internal.v1.PeerService/WriteKeyedState"
 	PeerService_CheckDirectory_FullMethodName  = "/holdfast.internal.v1.PeerService/CheckDirectory"
+	PeerService_KeepLogins_FullMethodName      = "/holdfast.internal.v1.PeerService/KeepLogins"
 	PeerService_FindOffsets_FullMethodName     = "/holdfast.internal.v1.PeerService/FindOffsets"
 	PeerService_Inspect_FullMethodName         = "/holdfast.internal.v1.PeerService/Inspect"
 	PeerService_Exchange_FullMethodName        = "/holdfast.internal.v1.PeerService/Exchange"
@@ -63,6 +64,8 @@ type PeerServiceClient interface {
 	// CheckDirectory asks a node whether it can see a marker file that another node has written to a checkpoint
 	// directory.
 	CheckDirectory(ctx context.Context, in *CheckDirectoryRequest, opts ...grpc.CallOption) (*CheckDirectoryResponse, error)
+	// KeepLogins passes on the logins that a program has lent to another node.
+	KeepLogins(ctx context.Context, in *KeepLoginsRequest, opts ...grpc.CallOption) (*KeepLoginsResponse, error)
 	// FindOffsets asks one of a job's processes, connected to this node, for the offsets at which a source should
 	// continue.
 	FindOffsets(ctx context.Context, in *FindOffsetsRequest, opts ...grpc.CallOption) (*FindOffsetsResponse, error)
@@ -182,6 +185,16 @@ func (c *peerServiceClient) CheckDirectory(ctx context.Context, in *CheckDirecto
 	return out, nil
 }
 
+func (c *peerServiceClient) KeepLogins(ctx context.Context, in *KeepLoginsRequest, opts ...grpc.CallOption) (*KeepLoginsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeepLoginsResponse)
+	err := c.cc.Invoke(ctx, PeerService_KeepLogins_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *peerServiceClient) FindOffsets(ctx context.Context, in *FindOffsetsRequest, opts ...grpc.CallOption) (*FindOffsetsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FindOffsetsResponse)
@@ -282,6 +295,8 @@ type PeerServiceServer interface {
 	// CheckDirectory asks a node whether it can see a marker file that another node has written to a checkpoint
 	// directory.
 	CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error)
+	// KeepLogins passes on the logins that a program has lent to another node.
+	KeepLogins(context.Context, *KeepLoginsRequest) (*KeepLoginsResponse, error)
 	// FindOffsets asks one of a job's processes, connected to this node, for the offsets at which a source should
 	// continue.
 	FindOffsets(context.Context, *FindOffsetsRequest) (*FindOffsetsResponse, error)
@@ -332,6 +347,9 @@ func (UnimplementedPeerServiceServer) WriteKeyedState(*WriteKeyedStateRequest, g
 }
 func (UnimplementedPeerServiceServer) CheckDirectory(context.Context, *CheckDirectoryRequest) (*CheckDirectoryResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method CheckDirectory not implemented")
+}
+func (UnimplementedPeerServiceServer) KeepLogins(context.Context, *KeepLoginsRequest) (*KeepLoginsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method KeepLogins not implemented")
 }
 func (UnimplementedPeerServiceServer) FindOffsets(context.Context, *FindOffsetsRequest) (*FindOffsetsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method FindOffsets not implemented")
@@ -501,6 +519,24 @@ func _PeerService_CheckDirectory_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _PeerService_KeepLogins_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeepLoginsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(PeerServiceServer).KeepLogins(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: PeerService_KeepLogins_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(PeerServiceServer).KeepLogins(ctx, req.(*KeepLoginsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _PeerService_FindOffsets_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(FindOffsetsRequest)
 	if err := dec(in); err != nil {
@@ -646,6 +682,10 @@ var PeerService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "CheckDirectory",
 			Handler:    _PeerService_CheckDirectory_Handler,
+		},
+		{
+			MethodName: "KeepLogins",
+			Handler:    _PeerService_KeepLogins_Handler,
 		},
 		{
 			MethodName: "FindOffsets",

@@ -4421,8 +4421,13 @@ type SubmitRequest struct {
 	// Refuse the submission if its job would start without state while a target has earlier output. Clients set this field with
 	// `fresh`, unless the user keeps that output.
 	NeedsEmptyTargets bool `protobuf:"varint,42,opt,name=needs_empty_targets,json=needsEmptyTargets,proto3" json:"needs_empty_targets,omitempty"`
-	unknownFields     protoimpl.UnknownFields
-	sizeCache         protoimpl.SizeCache
+	// The uids of the Kafka sinks that are exactly-once only by default. The node ignores their properties that only a
+	// program's own producer has, and refuses a new version if it cannot write them.
+	DefaultSinks []string `protobuf:"bytes,43,rep,name=default_sinks,json=defaultSinks,proto3" json:"default_sinks,omitempty"`
+	// The logins with which the node tries those sinks. It does not keep them.
+	Logins        []*Login `protobuf:"bytes,44,rep,name=logins,proto3" json:"logins,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *SubmitRequest) Reset() {
@@ -4546,6 +4551,164 @@ func (x *SubmitRequest) GetNeedsEmptyTargets() bool {
 	return false
 }
 
+func (x *SubmitRequest) GetDefaultSinks() []string {
+	if x != nil {
+		return x.DefaultSinks
+	}
+	return nil
+}
+
+func (x *SubmitRequest) GetLogins() []*Login {
+	if x != nil {
+		return x.Logins
+	}
+	return nil
+}
+
+// Login holds the secrets of one exactly-once Kafka sink. They are neither stored nor logged.
+type Login struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The sink's properties, as in its SinkSpec. The secrets are used only for a sink with the same brokers and login.
+	Properties map[string]string `protobuf:"bytes,1,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The value of each property that is written as ${program:UID}. For a property that names a file, the file's content.
+	Secrets       map[string][]byte `protobuf:"bytes,2,rep,name=secrets,proto3" json:"secrets,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Login) Reset() {
+	*x = Login{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Login) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Login) ProtoMessage() {}
+
+func (x *Login) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Login.ProtoReflect.Descriptor instead.
+func (*Login) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *Login) GetProperties() map[string]string {
+	if x != nil {
+		return x.Properties
+	}
+	return nil
+}
+
+func (x *Login) GetSecrets() map[string][]byte {
+	if x != nil {
+		return x.Secrets
+	}
+	return nil
+}
+
+type LendLoginsRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The job's name.
+	Job           string   `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Logins        []*Login `protobuf:"bytes,2,rep,name=logins,proto3" json:"logins,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LendLoginsRequest) Reset() {
+	*x = LendLoginsRequest{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LendLoginsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LendLoginsRequest) ProtoMessage() {}
+
+func (x *LendLoginsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LendLoginsRequest.ProtoReflect.Descriptor instead.
+func (*LendLoginsRequest) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *LendLoginsRequest) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *LendLoginsRequest) GetLogins() []*Login {
+	if x != nil {
+		return x.Logins
+	}
+	return nil
+}
+
+type LendLoginsResponse struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *LendLoginsResponse) Reset() {
+	*x = LendLoginsResponse{}
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LendLoginsResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LendLoginsResponse) ProtoMessage() {}
+
+func (x *LendLoginsResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LendLoginsResponse.ProtoReflect.Descriptor instead.
+func (*LendLoginsResponse) Descriptor() ([]byte, []int) {
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+}
+
 // RestoreFrom names a savepoint or a retained checkpoint. It corresponds to Flink's execution.state-recovery.*.
 type RestoreFrom struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -4566,7 +4729,7 @@ type RestoreFrom struct {
 
 func (x *RestoreFrom) Reset() {
 	*x = RestoreFrom{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4578,7 +4741,7 @@ func (x *RestoreFrom) String() string {
 func (*RestoreFrom) ProtoMessage() {}
 
 func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[33]
+	mi := &file_holdfast_v1_job_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4591,7 +4754,7 @@ func (x *RestoreFrom) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreFrom.ProtoReflect.Descriptor instead.
 func (*RestoreFrom) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{33}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *RestoreFrom) GetPath() string {
@@ -4664,7 +4827,7 @@ type SubmitResponse struct {
 
 func (x *SubmitResponse) Reset() {
 	*x = SubmitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4676,7 +4839,7 @@ func (x *SubmitResponse) String() string {
 func (*SubmitResponse) ProtoMessage() {}
 
 func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[34]
+	mi := &file_holdfast_v1_job_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4689,7 +4852,7 @@ func (x *SubmitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitResponse.ProtoReflect.Descriptor instead.
 func (*SubmitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{34}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *SubmitResponse) GetJobId() string {
@@ -4778,7 +4941,7 @@ type SinkGuarantee struct {
 
 func (x *SinkGuarantee) Reset() {
 	*x = SinkGuarantee{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4790,7 +4953,7 @@ func (x *SinkGuarantee) String() string {
 func (*SinkGuarantee) ProtoMessage() {}
 
 func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[35]
+	mi := &file_holdfast_v1_job_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4803,7 +4966,7 @@ func (x *SinkGuarantee) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkGuarantee.ProtoReflect.Descriptor instead.
 func (*SinkGuarantee) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{35}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *SinkGuarantee) GetOperatorUid() string {
@@ -4839,7 +5002,7 @@ type AttachRequest struct {
 
 func (x *AttachRequest) Reset() {
 	*x = AttachRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4851,7 +5014,7 @@ func (x *AttachRequest) String() string {
 func (*AttachRequest) ProtoMessage() {}
 
 func (x *AttachRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[36]
+	mi := &file_holdfast_v1_job_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4864,7 +5027,7 @@ func (x *AttachRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachRequest.ProtoReflect.Descriptor instead.
 func (*AttachRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{36}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AttachRequest) GetJob() string {
@@ -4896,7 +5059,7 @@ type AttachedOperator struct {
 
 func (x *AttachedOperator) Reset() {
 	*x = AttachedOperator{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4908,7 +5071,7 @@ func (x *AttachedOperator) String() string {
 func (*AttachedOperator) ProtoMessage() {}
 
 func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[37]
+	mi := &file_holdfast_v1_job_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4921,7 +5084,7 @@ func (x *AttachedOperator) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedOperator.ProtoReflect.Descriptor instead.
 func (*AttachedOperator) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{37}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *AttachedOperator) GetUid() string {
@@ -4965,7 +5128,7 @@ type AttachResponse struct {
 
 func (x *AttachResponse) Reset() {
 	*x = AttachResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4977,7 +5140,7 @@ func (x *AttachResponse) String() string {
 func (*AttachResponse) ProtoMessage() {}
 
 func (x *AttachResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[38]
+	mi := &file_holdfast_v1_job_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4990,7 +5153,7 @@ func (x *AttachResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachResponse.ProtoReflect.Descriptor instead.
 func (*AttachResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{38}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *AttachResponse) GetJobs() []*AttachedJob {
@@ -5024,7 +5187,7 @@ type AttachedJob struct {
 
 func (x *AttachedJob) Reset() {
 	*x = AttachedJob{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5036,7 +5199,7 @@ func (x *AttachedJob) String() string {
 func (*AttachedJob) ProtoMessage() {}
 
 func (x *AttachedJob) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[39]
+	mi := &file_holdfast_v1_job_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5049,7 +5212,7 @@ func (x *AttachedJob) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttachedJob.ProtoReflect.Descriptor instead.
 func (*AttachedJob) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{39}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *AttachedJob) GetJobId() string {
@@ -5095,7 +5258,7 @@ type ListRequest struct {
 
 func (x *ListRequest) Reset() {
 	*x = ListRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5107,7 +5270,7 @@ func (x *ListRequest) String() string {
 func (*ListRequest) ProtoMessage() {}
 
 func (x *ListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[40]
+	mi := &file_holdfast_v1_job_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5120,7 +5283,7 @@ func (x *ListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRequest.ProtoReflect.Descriptor instead.
 func (*ListRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{40}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
 }
 
 type ListResponse struct {
@@ -5132,7 +5295,7 @@ type ListResponse struct {
 
 func (x *ListResponse) Reset() {
 	*x = ListResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5144,7 +5307,7 @@ func (x *ListResponse) String() string {
 func (*ListResponse) ProtoMessage() {}
 
 func (x *ListResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[41]
+	mi := &file_holdfast_v1_job_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5157,7 +5320,7 @@ func (x *ListResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListResponse.ProtoReflect.Descriptor instead.
 func (*ListResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{41}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *ListResponse) GetJobs() []*JobSummary {
@@ -5204,7 +5367,7 @@ type JobSummary struct {
 
 func (x *JobSummary) Reset() {
 	*x = JobSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5216,7 +5379,7 @@ func (x *JobSummary) String() string {
 func (*JobSummary) ProtoMessage() {}
 
 func (x *JobSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[42]
+	mi := &file_holdfast_v1_job_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5229,7 +5392,7 @@ func (x *JobSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSummary.ProtoReflect.Descriptor instead.
 func (*JobSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{42}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *JobSummary) GetJobId() string {
@@ -5393,7 +5556,7 @@ type ResultStatus struct {
 
 func (x *ResultStatus) Reset() {
 	*x = ResultStatus{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5405,7 +5568,7 @@ func (x *ResultStatus) String() string {
 func (*ResultStatus) ProtoMessage() {}
 
 func (x *ResultStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[43]
+	mi := &file_holdfast_v1_job_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5418,7 +5581,7 @@ func (x *ResultStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResultStatus.ProtoReflect.Descriptor instead.
 func (*ResultStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{43}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *ResultStatus) GetState() string {
@@ -5488,7 +5651,7 @@ type ViewStatus struct {
 
 func (x *ViewStatus) Reset() {
 	*x = ViewStatus{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5500,7 +5663,7 @@ func (x *ViewStatus) String() string {
 func (*ViewStatus) ProtoMessage() {}
 
 func (x *ViewStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[44]
+	mi := &file_holdfast_v1_job_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5513,7 +5676,7 @@ func (x *ViewStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ViewStatus.ProtoReflect.Descriptor instead.
 func (*ViewStatus) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{44}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *ViewStatus) GetName() string {
@@ -5589,7 +5752,7 @@ type ReadHistoryRequest struct {
 
 func (x *ReadHistoryRequest) Reset() {
 	*x = ReadHistoryRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5601,7 +5764,7 @@ func (x *ReadHistoryRequest) String() string {
 func (*ReadHistoryRequest) ProtoMessage() {}
 
 func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[45]
+	mi := &file_holdfast_v1_job_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5614,7 +5777,7 @@ func (x *ReadHistoryRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryRequest.ProtoReflect.Descriptor instead.
 func (*ReadHistoryRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{45}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *ReadHistoryRequest) GetJob() string {
@@ -5640,7 +5803,7 @@ type ReadHistoryResponse struct {
 
 func (x *ReadHistoryResponse) Reset() {
 	*x = ReadHistoryResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5652,7 +5815,7 @@ func (x *ReadHistoryResponse) String() string {
 func (*ReadHistoryResponse) ProtoMessage() {}
 
 func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[46]
+	mi := &file_holdfast_v1_job_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5665,7 +5828,7 @@ func (x *ReadHistoryResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadHistoryResponse.ProtoReflect.Descriptor instead.
 func (*ReadHistoryResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{46}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *ReadHistoryResponse) GetSamples() []*JobSample {
@@ -5715,7 +5878,7 @@ type JobSample struct {
 
 func (x *JobSample) Reset() {
 	*x = JobSample{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5727,7 +5890,7 @@ func (x *JobSample) String() string {
 func (*JobSample) ProtoMessage() {}
 
 func (x *JobSample) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[47]
+	mi := &file_holdfast_v1_job_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5740,7 +5903,7 @@ func (x *JobSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobSample.ProtoReflect.Descriptor instead.
 func (*JobSample) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{47}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *JobSample) GetTimeMs() int64 {
@@ -5828,7 +5991,7 @@ type JobEvent struct {
 
 func (x *JobEvent) Reset() {
 	*x = JobEvent{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5840,7 +6003,7 @@ func (x *JobEvent) String() string {
 func (*JobEvent) ProtoMessage() {}
 
 func (x *JobEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[48]
+	mi := &file_holdfast_v1_job_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5853,7 +6016,7 @@ func (x *JobEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobEvent.ProtoReflect.Descriptor instead.
 func (*JobEvent) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{48}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *JobEvent) GetTimeMs() int64 {
@@ -5894,7 +6057,7 @@ type DescribeRequest struct {
 
 func (x *DescribeRequest) Reset() {
 	*x = DescribeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5906,7 +6069,7 @@ func (x *DescribeRequest) String() string {
 func (*DescribeRequest) ProtoMessage() {}
 
 func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[49]
+	mi := &file_holdfast_v1_job_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5919,7 +6082,7 @@ func (x *DescribeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeRequest.ProtoReflect.Descriptor instead.
 func (*DescribeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{49}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *DescribeRequest) GetJob() string {
@@ -5938,7 +6101,7 @@ type DescribeResponse struct {
 
 func (x *DescribeResponse) Reset() {
 	*x = DescribeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5950,7 +6113,7 @@ func (x *DescribeResponse) String() string {
 func (*DescribeResponse) ProtoMessage() {}
 
 func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[50]
+	mi := &file_holdfast_v1_job_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5963,7 +6126,7 @@ func (x *DescribeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeResponse.ProtoReflect.Descriptor instead.
 func (*DescribeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{50}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *DescribeResponse) GetJob() *JobDescription {
@@ -6021,7 +6184,7 @@ type JobDescription struct {
 
 func (x *JobDescription) Reset() {
 	*x = JobDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6033,7 +6196,7 @@ func (x *JobDescription) String() string {
 func (*JobDescription) ProtoMessage() {}
 
 func (x *JobDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[51]
+	mi := &file_holdfast_v1_job_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6046,7 +6209,7 @@ func (x *JobDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobDescription.ProtoReflect.Descriptor instead.
 func (*JobDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{51}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *JobDescription) GetSummary() *JobSummary {
@@ -6206,7 +6369,7 @@ type ReplicationSlot struct {
 
 func (x *ReplicationSlot) Reset() {
 	*x = ReplicationSlot{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6218,7 +6381,7 @@ func (x *ReplicationSlot) String() string {
 func (*ReplicationSlot) ProtoMessage() {}
 
 func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[52]
+	mi := &file_holdfast_v1_job_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6231,7 +6394,7 @@ func (x *ReplicationSlot) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicationSlot.ProtoReflect.Descriptor instead.
 func (*ReplicationSlot) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{52}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *ReplicationSlot) GetOperatorUid() string {
@@ -6286,7 +6449,7 @@ type Reading struct {
 
 func (x *Reading) Reset() {
 	*x = Reading{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6298,7 +6461,7 @@ func (x *Reading) String() string {
 func (*Reading) ProtoMessage() {}
 
 func (x *Reading) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[53]
+	mi := &file_holdfast_v1_job_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6311,7 +6474,7 @@ func (x *Reading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reading.ProtoReflect.Descriptor instead.
 func (*Reading) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{53}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Reading) GetId() string {
@@ -6355,7 +6518,7 @@ type ReadingStart struct {
 
 func (x *ReadingStart) Reset() {
 	*x = ReadingStart{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6367,7 +6530,7 @@ func (x *ReadingStart) String() string {
 func (*ReadingStart) ProtoMessage() {}
 
 func (x *ReadingStart) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[54]
+	mi := &file_holdfast_v1_job_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6380,7 +6543,7 @@ func (x *ReadingStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadingStart.ProtoReflect.Descriptor instead.
 func (*ReadingStart) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{54}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *ReadingStart) GetTopic() string {
@@ -6412,7 +6575,7 @@ type ParallelismOverride struct {
 
 func (x *ParallelismOverride) Reset() {
 	*x = ParallelismOverride{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6424,7 +6587,7 @@ func (x *ParallelismOverride) String() string {
 func (*ParallelismOverride) ProtoMessage() {}
 
 func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[55]
+	mi := &file_holdfast_v1_job_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6437,7 +6600,7 @@ func (x *ParallelismOverride) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismOverride.ProtoReflect.Descriptor instead.
 func (*ParallelismOverride) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{55}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *ParallelismOverride) GetOperatorUid() string {
@@ -6494,7 +6657,7 @@ type Generation struct {
 
 func (x *Generation) Reset() {
 	*x = Generation{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6506,7 +6669,7 @@ func (x *Generation) String() string {
 func (*Generation) ProtoMessage() {}
 
 func (x *Generation) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[56]
+	mi := &file_holdfast_v1_job_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6519,7 +6682,7 @@ func (x *Generation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Generation.ProtoReflect.Descriptor instead.
 func (*Generation) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{56}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *Generation) GetNumber() uint32 {
@@ -6651,7 +6814,7 @@ type SinkDescription struct {
 
 func (x *SinkDescription) Reset() {
 	*x = SinkDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6663,7 +6826,7 @@ func (x *SinkDescription) String() string {
 func (*SinkDescription) ProtoMessage() {}
 
 func (x *SinkDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[57]
+	mi := &file_holdfast_v1_job_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6676,7 +6839,7 @@ func (x *SinkDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SinkDescription.ProtoReflect.Descriptor instead.
 func (*SinkDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{57}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *SinkDescription) GetId() string {
@@ -6855,7 +7018,7 @@ type SubtaskDescription struct {
 
 func (x *SubtaskDescription) Reset() {
 	*x = SubtaskDescription{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6867,7 +7030,7 @@ func (x *SubtaskDescription) String() string {
 func (*SubtaskDescription) ProtoMessage() {}
 
 func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[58]
+	mi := &file_holdfast_v1_job_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6880,7 +7043,7 @@ func (x *SubtaskDescription) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskDescription.ProtoReflect.Descriptor instead.
 func (*SubtaskDescription) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{58}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *SubtaskDescription) GetOperatorUid() string {
@@ -7034,7 +7197,7 @@ type StateTransfer struct {
 
 func (x *StateTransfer) Reset() {
 	*x = StateTransfer{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7046,7 +7209,7 @@ func (x *StateTransfer) String() string {
 func (*StateTransfer) ProtoMessage() {}
 
 func (x *StateTransfer) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[59]
+	mi := &file_holdfast_v1_job_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7059,7 +7222,7 @@ func (x *StateTransfer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateTransfer.ProtoReflect.Descriptor instead.
 func (*StateTransfer) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{59}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *StateTransfer) GetUploadCheckpointId() uint64 {
@@ -7144,7 +7307,7 @@ type SubtaskFlow struct {
 
 func (x *SubtaskFlow) Reset() {
 	*x = SubtaskFlow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7156,7 +7319,7 @@ func (x *SubtaskFlow) String() string {
 func (*SubtaskFlow) ProtoMessage() {}
 
 func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[60]
+	mi := &file_holdfast_v1_job_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7169,7 +7332,7 @@ func (x *SubtaskFlow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskFlow.ProtoReflect.Descriptor instead.
 func (*SubtaskFlow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{60}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *SubtaskFlow) GetRecordsInPerSecond() float64 {
@@ -7325,7 +7488,7 @@ type HotKey struct {
 
 func (x *HotKey) Reset() {
 	*x = HotKey{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7337,7 +7500,7 @@ func (x *HotKey) String() string {
 func (*HotKey) ProtoMessage() {}
 
 func (x *HotKey) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[61]
+	mi := &file_holdfast_v1_job_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7350,7 +7513,7 @@ func (x *HotKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HotKey.ProtoReflect.Descriptor instead.
 func (*HotKey) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{61}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *HotKey) GetKey() []byte {
@@ -7382,7 +7545,7 @@ type StateSize struct {
 
 func (x *StateSize) Reset() {
 	*x = StateSize{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7394,7 +7557,7 @@ func (x *StateSize) String() string {
 func (*StateSize) ProtoMessage() {}
 
 func (x *StateSize) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[62]
+	mi := &file_holdfast_v1_job_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7407,7 +7570,7 @@ func (x *StateSize) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateSize.ProtoReflect.Descriptor instead.
 func (*StateSize) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{62}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *StateSize) GetName() string {
@@ -7465,7 +7628,7 @@ type ExceptionRecord struct {
 
 func (x *ExceptionRecord) Reset() {
 	*x = ExceptionRecord{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7477,7 +7640,7 @@ func (x *ExceptionRecord) String() string {
 func (*ExceptionRecord) ProtoMessage() {}
 
 func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[63]
+	mi := &file_holdfast_v1_job_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7490,7 +7653,7 @@ func (x *ExceptionRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExceptionRecord.ProtoReflect.Descriptor instead.
 func (*ExceptionRecord) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{63}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ExceptionRecord) GetTimeMs() int64 {
@@ -7571,7 +7734,7 @@ type CheckpointCounts struct {
 
 func (x *CheckpointCounts) Reset() {
 	*x = CheckpointCounts{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7583,7 +7746,7 @@ func (x *CheckpointCounts) String() string {
 func (*CheckpointCounts) ProtoMessage() {}
 
 func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[64]
+	mi := &file_holdfast_v1_job_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7596,7 +7759,7 @@ func (x *CheckpointCounts) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointCounts.ProtoReflect.Descriptor instead.
 func (*CheckpointCounts) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{64}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *CheckpointCounts) GetTriggered() uint64 {
@@ -7662,7 +7825,7 @@ type Position struct {
 
 func (x *Position) Reset() {
 	*x = Position{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7674,7 +7837,7 @@ func (x *Position) String() string {
 func (*Position) ProtoMessage() {}
 
 func (x *Position) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[65]
+	mi := &file_holdfast_v1_job_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7687,7 +7850,7 @@ func (x *Position) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Position.ProtoReflect.Descriptor instead.
 func (*Position) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{65}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *Position) GetTopic() string {
@@ -7767,7 +7930,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7779,7 +7942,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[66]
+	mi := &file_holdfast_v1_job_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7792,7 +7955,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{66}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *CancelRequest) GetJob() string {
@@ -7827,7 +7990,7 @@ type CancelResponse struct {
 
 func (x *CancelResponse) Reset() {
 	*x = CancelResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7839,7 +8002,7 @@ func (x *CancelResponse) String() string {
 func (*CancelResponse) ProtoMessage() {}
 
 func (x *CancelResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[67]
+	mi := &file_holdfast_v1_job_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7852,7 +8015,7 @@ func (x *CancelResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelResponse.ProtoReflect.Descriptor instead.
 func (*CancelResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{67}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *CancelResponse) GetStatus() JobStatus {
@@ -7883,7 +8046,7 @@ type ResumeRequest struct {
 
 func (x *ResumeRequest) Reset() {
 	*x = ResumeRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7895,7 +8058,7 @@ func (x *ResumeRequest) String() string {
 func (*ResumeRequest) ProtoMessage() {}
 
 func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[68]
+	mi := &file_holdfast_v1_job_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7908,7 +8071,7 @@ func (x *ResumeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{68}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *ResumeRequest) GetJob() string {
@@ -7941,7 +8104,7 @@ type ResumeResponse struct {
 
 func (x *ResumeResponse) Reset() {
 	*x = ResumeResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7953,7 +8116,7 @@ func (x *ResumeResponse) String() string {
 func (*ResumeResponse) ProtoMessage() {}
 
 func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[69]
+	mi := &file_holdfast_v1_job_proto_msgTypes[72]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7966,7 +8129,7 @@ func (x *ResumeResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeResponse.ProtoReflect.Descriptor instead.
 func (*ResumeResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{69}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
 }
 
 func (x *ResumeResponse) GetStatus() JobStatus {
@@ -7987,7 +8150,7 @@ type TriggerCheckpointRequest struct {
 
 func (x *TriggerCheckpointRequest) Reset() {
 	*x = TriggerCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7999,7 +8162,7 @@ func (x *TriggerCheckpointRequest) String() string {
 func (*TriggerCheckpointRequest) ProtoMessage() {}
 
 func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[70]
+	mi := &file_holdfast_v1_job_proto_msgTypes[73]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8012,7 +8175,7 @@ func (x *TriggerCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{70}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
 }
 
 func (x *TriggerCheckpointRequest) GetJob() string {
@@ -8039,7 +8202,7 @@ type TriggerCheckpointResponse struct {
 
 func (x *TriggerCheckpointResponse) Reset() {
 	*x = TriggerCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8051,7 +8214,7 @@ func (x *TriggerCheckpointResponse) String() string {
 func (*TriggerCheckpointResponse) ProtoMessage() {}
 
 func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[71]
+	mi := &file_holdfast_v1_job_proto_msgTypes[74]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8064,7 +8227,7 @@ func (x *TriggerCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{71}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
 }
 
 func (x *TriggerCheckpointResponse) GetOperationId() string {
@@ -8094,7 +8257,7 @@ type TriggerSavepointRequest struct {
 
 func (x *TriggerSavepointRequest) Reset() {
 	*x = TriggerSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8106,7 +8269,7 @@ func (x *TriggerSavepointRequest) String() string {
 func (*TriggerSavepointRequest) ProtoMessage() {}
 
 func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[72]
+	mi := &file_holdfast_v1_job_proto_msgTypes[75]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8119,7 +8282,7 @@ func (x *TriggerSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointRequest.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{72}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
 }
 
 func (x *TriggerSavepointRequest) GetJob() string {
@@ -8156,7 +8319,7 @@ type TriggerSavepointResponse struct {
 
 func (x *TriggerSavepointResponse) Reset() {
 	*x = TriggerSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8168,7 +8331,7 @@ func (x *TriggerSavepointResponse) String() string {
 func (*TriggerSavepointResponse) ProtoMessage() {}
 
 func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[73]
+	mi := &file_holdfast_v1_job_proto_msgTypes[76]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8181,7 +8344,7 @@ func (x *TriggerSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriggerSavepointResponse.ProtoReflect.Descriptor instead.
 func (*TriggerSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{73}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
 }
 
 func (x *TriggerSavepointResponse) GetOperationId() string {
@@ -8223,7 +8386,7 @@ type StopRequest struct {
 
 func (x *StopRequest) Reset() {
 	*x = StopRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8235,7 +8398,7 @@ func (x *StopRequest) String() string {
 func (*StopRequest) ProtoMessage() {}
 
 func (x *StopRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[74]
+	mi := &file_holdfast_v1_job_proto_msgTypes[77]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8248,7 +8411,7 @@ func (x *StopRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopRequest.ProtoReflect.Descriptor instead.
 func (*StopRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{74}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
 }
 
 func (x *StopRequest) GetJob() string {
@@ -8298,7 +8461,7 @@ type StopResponse struct {
 
 func (x *StopResponse) Reset() {
 	*x = StopResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8310,7 +8473,7 @@ func (x *StopResponse) String() string {
 func (*StopResponse) ProtoMessage() {}
 
 func (x *StopResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[75]
+	mi := &file_holdfast_v1_job_proto_msgTypes[78]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8323,7 +8486,7 @@ func (x *StopResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StopResponse.ProtoReflect.Descriptor instead.
 func (*StopResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{75}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
 }
 
 func (x *StopResponse) GetOperationId() string {
@@ -8357,7 +8520,7 @@ type DisposeSavepointRequest struct {
 
 func (x *DisposeSavepointRequest) Reset() {
 	*x = DisposeSavepointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8369,7 +8532,7 @@ func (x *DisposeSavepointRequest) String() string {
 func (*DisposeSavepointRequest) ProtoMessage() {}
 
 func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[76]
+	mi := &file_holdfast_v1_job_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8382,7 +8545,7 @@ func (x *DisposeSavepointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointRequest.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{76}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *DisposeSavepointRequest) GetPath() string {
@@ -8401,7 +8564,7 @@ type DisposeSavepointResponse struct {
 
 func (x *DisposeSavepointResponse) Reset() {
 	*x = DisposeSavepointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8413,7 +8576,7 @@ func (x *DisposeSavepointResponse) String() string {
 func (*DisposeSavepointResponse) ProtoMessage() {}
 
 func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[77]
+	mi := &file_holdfast_v1_job_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8426,7 +8589,7 @@ func (x *DisposeSavepointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DisposeSavepointResponse.ProtoReflect.Descriptor instead.
 func (*DisposeSavepointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{77}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *DisposeSavepointResponse) GetFiles() uint32 {
@@ -8445,7 +8608,7 @@ type GetOperationRequest struct {
 
 func (x *GetOperationRequest) Reset() {
 	*x = GetOperationRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8457,7 +8620,7 @@ func (x *GetOperationRequest) String() string {
 func (*GetOperationRequest) ProtoMessage() {}
 
 func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[78]
+	mi := &file_holdfast_v1_job_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8470,7 +8633,7 @@ func (x *GetOperationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationRequest.ProtoReflect.Descriptor instead.
 func (*GetOperationRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{78}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *GetOperationRequest) GetOperationId() string {
@@ -8493,7 +8656,7 @@ type GetOperationResponse struct {
 
 func (x *GetOperationResponse) Reset() {
 	*x = GetOperationResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8505,7 +8668,7 @@ func (x *GetOperationResponse) String() string {
 func (*GetOperationResponse) ProtoMessage() {}
 
 func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[79]
+	mi := &file_holdfast_v1_job_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8518,7 +8681,7 @@ func (x *GetOperationResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetOperationResponse.ProtoReflect.Descriptor instead.
 func (*GetOperationResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{79}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *GetOperationResponse) GetOperationId() string {
@@ -8558,7 +8721,7 @@ type ListCheckpointsRequest struct {
 
 func (x *ListCheckpointsRequest) Reset() {
 	*x = ListCheckpointsRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8570,7 +8733,7 @@ func (x *ListCheckpointsRequest) String() string {
 func (*ListCheckpointsRequest) ProtoMessage() {}
 
 func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[80]
+	mi := &file_holdfast_v1_job_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8583,7 +8746,7 @@ func (x *ListCheckpointsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsRequest.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{80}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *ListCheckpointsRequest) GetJob() string {
@@ -8604,7 +8767,7 @@ type ListCheckpointsResponse struct {
 
 func (x *ListCheckpointsResponse) Reset() {
 	*x = ListCheckpointsResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8616,7 +8779,7 @@ func (x *ListCheckpointsResponse) String() string {
 func (*ListCheckpointsResponse) ProtoMessage() {}
 
 func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[81]
+	mi := &file_holdfast_v1_job_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8629,7 +8792,7 @@ func (x *ListCheckpointsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCheckpointsResponse.ProtoReflect.Descriptor instead.
 func (*ListCheckpointsResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{81}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *ListCheckpointsResponse) GetCheckpoints() []*Checkpoint {
@@ -8663,7 +8826,7 @@ type DescribeCheckpointRequest struct {
 
 func (x *DescribeCheckpointRequest) Reset() {
 	*x = DescribeCheckpointRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8675,7 +8838,7 @@ func (x *DescribeCheckpointRequest) String() string {
 func (*DescribeCheckpointRequest) ProtoMessage() {}
 
 func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[82]
+	mi := &file_holdfast_v1_job_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8688,7 +8851,7 @@ func (x *DescribeCheckpointRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointRequest.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{82}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *DescribeCheckpointRequest) GetJob() string {
@@ -8716,7 +8879,7 @@ type DescribeCheckpointResponse struct {
 
 func (x *DescribeCheckpointResponse) Reset() {
 	*x = DescribeCheckpointResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8728,7 +8891,7 @@ func (x *DescribeCheckpointResponse) String() string {
 func (*DescribeCheckpointResponse) ProtoMessage() {}
 
 func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[83]
+	mi := &file_holdfast_v1_job_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8741,7 +8904,7 @@ func (x *DescribeCheckpointResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DescribeCheckpointResponse.ProtoReflect.Descriptor instead.
 func (*DescribeCheckpointResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{83}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *DescribeCheckpointResponse) GetCheckpoint() *Checkpoint {
@@ -8769,7 +8932,7 @@ type SubtaskName struct {
 
 func (x *SubtaskName) Reset() {
 	*x = SubtaskName{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8781,7 +8944,7 @@ func (x *SubtaskName) String() string {
 func (*SubtaskName) ProtoMessage() {}
 
 func (x *SubtaskName) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[84]
+	mi := &file_holdfast_v1_job_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8794,7 +8957,7 @@ func (x *SubtaskName) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskName.ProtoReflect.Descriptor instead.
 func (*SubtaskName) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{84}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *SubtaskName) GetOperatorUid() string {
@@ -8823,7 +8986,7 @@ type CheckpointSummary struct {
 
 func (x *CheckpointSummary) Reset() {
 	*x = CheckpointSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8835,7 +8998,7 @@ func (x *CheckpointSummary) String() string {
 func (*CheckpointSummary) ProtoMessage() {}
 
 func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[85]
+	mi := &file_holdfast_v1_job_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8848,7 +9011,7 @@ func (x *CheckpointSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckpointSummary.ProtoReflect.Descriptor instead.
 func (*CheckpointSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{85}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CheckpointSummary) GetEndToEndMs() *StatsSummary {
@@ -8885,7 +9048,7 @@ type StatsSummary struct {
 
 func (x *StatsSummary) Reset() {
 	*x = StatsSummary{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8897,7 +9060,7 @@ func (x *StatsSummary) String() string {
 func (*StatsSummary) ProtoMessage() {}
 
 func (x *StatsSummary) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[86]
+	mi := &file_holdfast_v1_job_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8910,7 +9073,7 @@ func (x *StatsSummary) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatsSummary.ProtoReflect.Descriptor instead.
 func (*StatsSummary) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{86}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *StatsSummary) GetCount() uint64 {
@@ -8974,7 +9137,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8986,7 +9149,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[87]
+	mi := &file_holdfast_v1_job_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8999,7 +9162,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{87}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Checkpoint) GetId() uint64 {
@@ -9139,7 +9302,7 @@ type StateHandle struct {
 
 func (x *StateHandle) Reset() {
 	*x = StateHandle{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9151,7 +9314,7 @@ func (x *StateHandle) String() string {
 func (*StateHandle) ProtoMessage() {}
 
 func (x *StateHandle) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[88]
+	mi := &file_holdfast_v1_job_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9164,7 +9327,7 @@ func (x *StateHandle) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StateHandle.ProtoReflect.Descriptor instead.
 func (*StateHandle) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{88}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *StateHandle) GetFile() string {
@@ -9259,7 +9422,7 @@ type SubtaskAck struct {
 
 func (x *SubtaskAck) Reset() {
 	*x = SubtaskAck{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9271,7 +9434,7 @@ func (x *SubtaskAck) String() string {
 func (*SubtaskAck) ProtoMessage() {}
 
 func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[89]
+	mi := &file_holdfast_v1_job_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9284,7 +9447,7 @@ func (x *SubtaskAck) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskAck.ProtoReflect.Descriptor instead.
 func (*SubtaskAck) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{89}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *SubtaskAck) GetSubtaskId() uint64 {
@@ -9446,7 +9609,7 @@ type SubtaskCheckpointTimes struct {
 
 func (x *SubtaskCheckpointTimes) Reset() {
 	*x = SubtaskCheckpointTimes{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9458,7 +9621,7 @@ func (x *SubtaskCheckpointTimes) String() string {
 func (*SubtaskCheckpointTimes) ProtoMessage() {}
 
 func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[90]
+	mi := &file_holdfast_v1_job_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9471,7 +9634,7 @@ func (x *SubtaskCheckpointTimes) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubtaskCheckpointTimes.ProtoReflect.Descriptor instead.
 func (*SubtaskCheckpointTimes) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{90}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *SubtaskCheckpointTimes) GetStartDelayUs() uint64 {
@@ -9588,7 +9751,7 @@ type WatchRequest struct {
 
 func (x *WatchRequest) Reset() {
 	*x = WatchRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9600,7 +9763,7 @@ func (x *WatchRequest) String() string {
 func (*WatchRequest) ProtoMessage() {}
 
 func (x *WatchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[91]
+	mi := &file_holdfast_v1_job_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9613,7 +9776,7 @@ func (x *WatchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchRequest.ProtoReflect.Descriptor instead.
 func (*WatchRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{91}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *WatchRequest) GetJob() string {
@@ -9632,7 +9795,7 @@ type WatchResponse struct {
 
 func (x *WatchResponse) Reset() {
 	*x = WatchResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9644,7 +9807,7 @@ func (x *WatchResponse) String() string {
 func (*WatchResponse) ProtoMessage() {}
 
 func (x *WatchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[92]
+	mi := &file_holdfast_v1_job_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9657,7 +9820,7 @@ func (x *WatchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WatchResponse.ProtoReflect.Descriptor instead.
 func (*WatchResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{92}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *WatchResponse) GetJob() *JobDescription {
@@ -9681,7 +9844,7 @@ type ResolveSinkRequest struct {
 
 func (x *ResolveSinkRequest) Reset() {
 	*x = ResolveSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9693,7 +9856,7 @@ func (x *ResolveSinkRequest) String() string {
 func (*ResolveSinkRequest) ProtoMessage() {}
 
 func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[93]
+	mi := &file_holdfast_v1_job_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9706,7 +9869,7 @@ func (x *ResolveSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkRequest.ProtoReflect.Descriptor instead.
 func (*ResolveSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{93}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *ResolveSinkRequest) GetJob() string {
@@ -9745,7 +9908,7 @@ type ResolveSinkResponse struct {
 
 func (x *ResolveSinkResponse) Reset() {
 	*x = ResolveSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9757,7 +9920,7 @@ func (x *ResolveSinkResponse) String() string {
 func (*ResolveSinkResponse) ProtoMessage() {}
 
 func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[94]
+	mi := &file_holdfast_v1_job_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9770,7 +9933,7 @@ func (x *ResolveSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResolveSinkResponse.ProtoReflect.Descriptor instead.
 func (*ResolveSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{94}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
 }
 
 type RedirectSinkRequest struct {
@@ -9792,7 +9955,7 @@ type RedirectSinkRequest struct {
 
 func (x *RedirectSinkRequest) Reset() {
 	*x = RedirectSinkRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9804,7 +9967,7 @@ func (x *RedirectSinkRequest) String() string {
 func (*RedirectSinkRequest) ProtoMessage() {}
 
 func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[95]
+	mi := &file_holdfast_v1_job_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9817,7 +9980,7 @@ func (x *RedirectSinkRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkRequest.ProtoReflect.Descriptor instead.
 func (*RedirectSinkRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{95}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *RedirectSinkRequest) GetJob() string {
@@ -9870,7 +10033,7 @@ type RedirectSinkResponse struct {
 
 func (x *RedirectSinkResponse) Reset() {
 	*x = RedirectSinkResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9882,7 +10045,7 @@ func (x *RedirectSinkResponse) String() string {
 func (*RedirectSinkResponse) ProtoMessage() {}
 
 func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[96]
+	mi := &file_holdfast_v1_job_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9895,7 +10058,7 @@ func (x *RedirectSinkResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RedirectSinkResponse.ProtoReflect.Descriptor instead.
 func (*RedirectSinkResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{96}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
 }
 
 type DiscardOutputRequest struct {
@@ -9914,7 +10077,7 @@ type DiscardOutputRequest struct {
 
 func (x *DiscardOutputRequest) Reset() {
 	*x = DiscardOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9926,7 +10089,7 @@ func (x *DiscardOutputRequest) String() string {
 func (*DiscardOutputRequest) ProtoMessage() {}
 
 func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[97]
+	mi := &file_holdfast_v1_job_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9939,7 +10102,7 @@ func (x *DiscardOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputRequest.ProtoReflect.Descriptor instead.
 func (*DiscardOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{97}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *DiscardOutputRequest) GetJob() string {
@@ -9985,7 +10148,7 @@ type DiscardOutputResponse struct {
 
 func (x *DiscardOutputResponse) Reset() {
 	*x = DiscardOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9997,7 +10160,7 @@ func (x *DiscardOutputResponse) String() string {
 func (*DiscardOutputResponse) ProtoMessage() {}
 
 func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[98]
+	mi := &file_holdfast_v1_job_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10010,7 +10173,7 @@ func (x *DiscardOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardOutputResponse.ProtoReflect.Descriptor instead.
 func (*DiscardOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{98}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
 }
 
 type ReadOutputRequest struct {
@@ -10027,7 +10190,7 @@ type ReadOutputRequest struct {
 
 func (x *ReadOutputRequest) Reset() {
 	*x = ReadOutputRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10039,7 +10202,7 @@ func (x *ReadOutputRequest) String() string {
 func (*ReadOutputRequest) ProtoMessage() {}
 
 func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[99]
+	mi := &file_holdfast_v1_job_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10052,7 +10215,7 @@ func (x *ReadOutputRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputRequest.ProtoReflect.Descriptor instead.
 func (*ReadOutputRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{99}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *ReadOutputRequest) GetJob() string {
@@ -10095,7 +10258,7 @@ type ReadOutputResponse struct {
 
 func (x *ReadOutputResponse) Reset() {
 	*x = ReadOutputResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10107,7 +10270,7 @@ func (x *ReadOutputResponse) String() string {
 func (*ReadOutputResponse) ProtoMessage() {}
 
 func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[100]
+	mi := &file_holdfast_v1_job_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10120,7 +10283,7 @@ func (x *ReadOutputResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadOutputResponse.ProtoReflect.Descriptor instead.
 func (*ReadOutputResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{100}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *ReadOutputResponse) GetKey() []byte {
@@ -10160,7 +10323,7 @@ type RollbackRequest struct {
 
 func (x *RollbackRequest) Reset() {
 	*x = RollbackRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10172,7 +10335,7 @@ func (x *RollbackRequest) String() string {
 func (*RollbackRequest) ProtoMessage() {}
 
 func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[101]
+	mi := &file_holdfast_v1_job_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10185,7 +10348,7 @@ func (x *RollbackRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackRequest.ProtoReflect.Descriptor instead.
 func (*RollbackRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{101}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *RollbackRequest) GetJob() string {
@@ -10227,7 +10390,7 @@ type RollbackResponse struct {
 
 func (x *RollbackResponse) Reset() {
 	*x = RollbackResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10239,7 +10402,7 @@ func (x *RollbackResponse) String() string {
 func (*RollbackResponse) ProtoMessage() {}
 
 func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[102]
+	mi := &file_holdfast_v1_job_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10252,7 +10415,7 @@ func (x *RollbackResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackResponse.ProtoReflect.Descriptor instead.
 func (*RollbackResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{102}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *RollbackResponse) GetGeneration() uint32 {
@@ -10281,7 +10444,7 @@ type LockRequest struct {
 
 func (x *LockRequest) Reset() {
 	*x = LockRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10293,7 +10456,7 @@ func (x *LockRequest) String() string {
 func (*LockRequest) ProtoMessage() {}
 
 func (x *LockRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[103]
+	mi := &file_holdfast_v1_job_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10306,7 +10469,7 @@ func (x *LockRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockRequest.ProtoReflect.Descriptor instead.
 func (*LockRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{103}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *LockRequest) GetJob() string {
@@ -10339,7 +10502,7 @@ type LockResponse struct {
 
 func (x *LockResponse) Reset() {
 	*x = LockResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10351,7 +10514,7 @@ func (x *LockResponse) String() string {
 func (*LockResponse) ProtoMessage() {}
 
 func (x *LockResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[104]
+	mi := &file_holdfast_v1_job_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10364,7 +10527,7 @@ func (x *LockResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LockResponse.ProtoReflect.Descriptor instead.
 func (*LockResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{104}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *LockResponse) GetGeneration() uint32 {
@@ -10390,7 +10553,7 @@ type SeekRequest struct {
 
 func (x *SeekRequest) Reset() {
 	*x = SeekRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10402,7 +10565,7 @@ func (x *SeekRequest) String() string {
 func (*SeekRequest) ProtoMessage() {}
 
 func (x *SeekRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[105]
+	mi := &file_holdfast_v1_job_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10415,7 +10578,7 @@ func (x *SeekRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekRequest.ProtoReflect.Descriptor instead.
 func (*SeekRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{105}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *SeekRequest) GetJob() string {
@@ -10469,7 +10632,7 @@ type RescaleRequest struct {
 
 func (x *RescaleRequest) Reset() {
 	*x = RescaleRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10481,7 +10644,7 @@ func (x *RescaleRequest) String() string {
 func (*RescaleRequest) ProtoMessage() {}
 
 func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[106]
+	mi := &file_holdfast_v1_job_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10494,7 +10657,7 @@ func (x *RescaleRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleRequest.ProtoReflect.Descriptor instead.
 func (*RescaleRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{106}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *RescaleRequest) GetJob() string {
@@ -10536,7 +10699,7 @@ type RescaleResponse struct {
 
 func (x *RescaleResponse) Reset() {
 	*x = RescaleResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10548,7 +10711,7 @@ func (x *RescaleResponse) String() string {
 func (*RescaleResponse) ProtoMessage() {}
 
 func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[107]
+	mi := &file_holdfast_v1_job_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10561,7 +10724,7 @@ func (x *RescaleResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RescaleResponse.ProtoReflect.Descriptor instead.
 func (*RescaleResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{107}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *RescaleResponse) GetJobId() string {
@@ -10591,7 +10754,7 @@ type ParallelismChange struct {
 
 func (x *ParallelismChange) Reset() {
 	*x = ParallelismChange{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[108]
+	mi := &file_holdfast_v1_job_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10603,7 +10766,7 @@ func (x *ParallelismChange) String() string {
 func (*ParallelismChange) ProtoMessage() {}
 
 func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[108]
+	mi := &file_holdfast_v1_job_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10616,7 +10779,7 @@ func (x *ParallelismChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ParallelismChange.ProtoReflect.Descriptor instead.
 func (*ParallelismChange) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{108}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ParallelismChange) GetOperatorUid() string {
@@ -10663,7 +10826,7 @@ type SeekTarget struct {
 
 func (x *SeekTarget) Reset() {
 	*x = SeekTarget{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[109]
+	mi := &file_holdfast_v1_job_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10675,7 +10838,7 @@ func (x *SeekTarget) String() string {
 func (*SeekTarget) ProtoMessage() {}
 
 func (x *SeekTarget) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[109]
+	mi := &file_holdfast_v1_job_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10688,7 +10851,7 @@ func (x *SeekTarget) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekTarget.ProtoReflect.Descriptor instead.
 func (*SeekTarget) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{109}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *SeekTarget) GetTo() isSeekTarget_To {
@@ -10773,7 +10936,7 @@ type SeekOffsets struct {
 
 func (x *SeekOffsets) Reset() {
 	*x = SeekOffsets{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[110]
+	mi := &file_holdfast_v1_job_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10785,7 +10948,7 @@ func (x *SeekOffsets) String() string {
 func (*SeekOffsets) ProtoMessage() {}
 
 func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[110]
+	mi := &file_holdfast_v1_job_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10798,7 +10961,7 @@ func (x *SeekOffsets) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekOffsets.ProtoReflect.Descriptor instead.
 func (*SeekOffsets) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{110}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *SeekOffsets) GetPositions() []*Position {
@@ -10817,7 +10980,7 @@ type SeekResponse struct {
 
 func (x *SeekResponse) Reset() {
 	*x = SeekResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[111]
+	mi := &file_holdfast_v1_job_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10829,7 +10992,7 @@ func (x *SeekResponse) String() string {
 func (*SeekResponse) ProtoMessage() {}
 
 func (x *SeekResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[111]
+	mi := &file_holdfast_v1_job_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10842,7 +11005,7 @@ func (x *SeekResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekResponse.ProtoReflect.Descriptor instead.
 func (*SeekResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{111}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *SeekResponse) GetSplits() []*SeekSplit {
@@ -10866,7 +11029,7 @@ type SeekSplit struct {
 
 func (x *SeekSplit) Reset() {
 	*x = SeekSplit{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[112]
+	mi := &file_holdfast_v1_job_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10878,7 +11041,7 @@ func (x *SeekSplit) String() string {
 func (*SeekSplit) ProtoMessage() {}
 
 func (x *SeekSplit) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[112]
+	mi := &file_holdfast_v1_job_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10891,7 +11054,7 @@ func (x *SeekSplit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SeekSplit.ProtoReflect.Descriptor instead.
 func (*SeekSplit) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{112}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *SeekSplit) GetTopic() string {
@@ -10932,7 +11095,7 @@ type ReportProcessExitRequest struct {
 
 func (x *ReportProcessExitRequest) Reset() {
 	*x = ReportProcessExitRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[113]
+	mi := &file_holdfast_v1_job_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10944,7 +11107,7 @@ func (x *ReportProcessExitRequest) String() string {
 func (*ReportProcessExitRequest) ProtoMessage() {}
 
 func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[113]
+	mi := &file_holdfast_v1_job_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10957,7 +11120,7 @@ func (x *ReportProcessExitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitRequest.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{113}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *ReportProcessExitRequest) GetProcessId() string {
@@ -10975,7 +11138,7 @@ type ReportProcessExitResponse struct {
 
 func (x *ReportProcessExitResponse) Reset() {
 	*x = ReportProcessExitResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[114]
+	mi := &file_holdfast_v1_job_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10987,7 +11150,7 @@ func (x *ReportProcessExitResponse) String() string {
 func (*ReportProcessExitResponse) ProtoMessage() {}
 
 func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[114]
+	mi := &file_holdfast_v1_job_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11000,7 +11163,7 @@ func (x *ReportProcessExitResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProcessExitResponse.ProtoReflect.Descriptor instead.
 func (*ReportProcessExitResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{114}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{117}
 }
 
 type SubmitSqlRequest struct {
@@ -11033,7 +11196,7 @@ type SubmitSqlRequest struct {
 
 func (x *SubmitSqlRequest) Reset() {
 	*x = SubmitSqlRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[115]
+	mi := &file_holdfast_v1_job_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11045,7 +11208,7 @@ func (x *SubmitSqlRequest) String() string {
 func (*SubmitSqlRequest) ProtoMessage() {}
 
 func (x *SubmitSqlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[115]
+	mi := &file_holdfast_v1_job_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11058,7 +11221,7 @@ func (x *SubmitSqlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitSqlRequest.ProtoReflect.Descriptor instead.
 func (*SubmitSqlRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{115}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *SubmitSqlRequest) GetText() string {
@@ -11161,7 +11324,7 @@ type SubmitSqlResponse struct {
 
 func (x *SubmitSqlResponse) Reset() {
 	*x = SubmitSqlResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[116]
+	mi := &file_holdfast_v1_job_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11173,7 +11336,7 @@ func (x *SubmitSqlResponse) String() string {
 func (*SubmitSqlResponse) ProtoMessage() {}
 
 func (x *SubmitSqlResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[116]
+	mi := &file_holdfast_v1_job_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11186,7 +11349,7 @@ func (x *SubmitSqlResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubmitSqlResponse.ProtoReflect.Descriptor instead.
 func (*SubmitSqlResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{116}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *SubmitSqlResponse) GetName() string {
@@ -11263,7 +11426,7 @@ type SqlColumn struct {
 
 func (x *SqlColumn) Reset() {
 	*x = SqlColumn{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[117]
+	mi := &file_holdfast_v1_job_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11275,7 +11438,7 @@ func (x *SqlColumn) String() string {
 func (*SqlColumn) ProtoMessage() {}
 
 func (x *SqlColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[117]
+	mi := &file_holdfast_v1_job_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11288,7 +11451,7 @@ func (x *SqlColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SqlColumn.ProtoReflect.Descriptor instead.
 func (*SqlColumn) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{117}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *SqlColumn) GetName() string {
@@ -11317,7 +11480,7 @@ type VerifySqlRequest struct {
 
 func (x *VerifySqlRequest) Reset() {
 	*x = VerifySqlRequest{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[118]
+	mi := &file_holdfast_v1_job_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11329,7 +11492,7 @@ func (x *VerifySqlRequest) String() string {
 func (*VerifySqlRequest) ProtoMessage() {}
 
 func (x *VerifySqlRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[118]
+	mi := &file_holdfast_v1_job_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11342,7 +11505,7 @@ func (x *VerifySqlRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySqlRequest.ProtoReflect.Descriptor instead.
 func (*VerifySqlRequest) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{118}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *VerifySqlRequest) GetJob() string {
@@ -11371,7 +11534,7 @@ type VerifySqlResponse struct {
 
 func (x *VerifySqlResponse) Reset() {
 	*x = VerifySqlResponse{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[119]
+	mi := &file_holdfast_v1_job_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11383,7 +11546,7 @@ func (x *VerifySqlResponse) String() string {
 func (*VerifySqlResponse) ProtoMessage() {}
 
 func (x *VerifySqlResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[119]
+	mi := &file_holdfast_v1_job_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11396,7 +11559,7 @@ func (x *VerifySqlResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifySqlResponse.ProtoReflect.Descriptor instead.
 func (*VerifySqlResponse) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{119}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *VerifySqlResponse) GetPosition() string {
@@ -11434,7 +11597,7 @@ type VerifiedView struct {
 
 func (x *VerifiedView) Reset() {
 	*x = VerifiedView{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[120]
+	mi := &file_holdfast_v1_job_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11446,7 +11609,7 @@ func (x *VerifiedView) String() string {
 func (*VerifiedView) ProtoMessage() {}
 
 func (x *VerifiedView) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[120]
+	mi := &file_holdfast_v1_job_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11459,7 +11622,7 @@ func (x *VerifiedView) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VerifiedView.ProtoReflect.Descriptor instead.
 func (*VerifiedView) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{120}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *VerifiedView) GetName() string {
@@ -11530,7 +11693,7 @@ type DifferingRow struct {
 
 func (x *DifferingRow) Reset() {
 	*x = DifferingRow{}
-	mi := &file_holdfast_v1_job_proto_msgTypes[121]
+	mi := &file_holdfast_v1_job_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11542,7 +11705,7 @@ func (x *DifferingRow) String() string {
 func (*DifferingRow) ProtoMessage() {}
 
 func (x *DifferingRow) ProtoReflect() protoreflect.Message {
-	mi := &file_holdfast_v1_job_proto_msgTypes[121]
+	mi := &file_holdfast_v1_job_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11555,7 +11718,7 @@ func (x *DifferingRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DifferingRow.ProtoReflect.Descriptor instead.
 func (*DifferingRow) Descriptor() ([]byte, []int) {
-	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{121}
+	return file_holdfast_v1_job_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *DifferingRow) GetExtra() bool {
@@ -11877,7 +12040,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\aoptions\x18\x03 \x03(\v2&.holdfast.v1.StateBackend.OptionsEntryR\aoptions\x1a:\n" +
 	"\fOptionsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x95\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe6\x04\n" +
 	"\rSubmitRequest\x12(\n" +
 	"\x04spec\x18\x01 \x01(\v2\x14.holdfast.v1.JobSpecR\x04spec\x12#\n" +
 	"\rsubmission_id\x18\x02 \x01(\tR\fsubmissionId\x122\n" +
@@ -11891,7 +12054,24 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x0fown_parallelism\x18\x1e \x03(\tR\x0eownParallelism\x12/\n" +
 	"\x13default_incremental\x18( \x01(\bR\x12defaultIncremental\x12%\n" +
 	"\x0etakes_defaults\x18) \x01(\bR\rtakesDefaults\x12.\n" +
-	"\x13needs_empty_targets\x18* \x01(\bR\x11needsEmptyTargets\"\x82\x02\n" +
+	"\x13needs_empty_targets\x18* \x01(\bR\x11needsEmptyTargets\x12#\n" +
+	"\rdefault_sinks\x18+ \x03(\tR\fdefaultSinks\x12*\n" +
+	"\x06logins\x18, \x03(\v2\x12.holdfast.v1.LoginR\x06logins\"\x81\x02\n" +
+	"\x05Login\x12B\n" +
+	"\n" +
+	"properties\x18\x01 \x03(\v2\".holdfast.v1.Login.PropertiesEntryR\n" +
+	"properties\x129\n" +
+	"\asecrets\x18\x02 \x03(\v2\x1f.holdfast.v1.Login.SecretsEntryR\asecrets\x1a=\n" +
+	"\x0fPropertiesEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a:\n" +
+	"\fSecretsEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\fR\x05value:\x028\x01\"Q\n" +
+	"\x11LendLoginsRequest\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12*\n" +
+	"\x06logins\x18\x02 \x03(\v2\x12.holdfast.v1.LoginR\x06logins\"\x14\n" +
+	"\x12LendLoginsResponse\"\x82\x02\n" +
 	"\vRestoreFrom\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\x127\n" +
 	"\x18allow_non_restored_state\x18\x02 \x01(\bR\x15allowNonRestoredState\x125\n" +
@@ -12684,7 +12864,7 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\x18BARRIER_THEN_UNSPECIFIED\x10\x00\x12\x19\n" +
 	"\x15BARRIER_THEN_CONTINUE\x10\x01\x12\x18\n" +
 	"\x14BARRIER_THEN_SUSPEND\x10\x02\x12\x16\n" +
-	"\x12BARRIER_THEN_DRAIN\x10\x032\xda\x11\n" +
+	"\x12BARRIER_THEN_DRAIN\x10\x032\xa9\x12\n" +
 	"\n" +
 	"JobService\x12A\n" +
 	"\x06Submit\x12\x1a.holdfast.v1.SubmitRequest\x1a\x1b.holdfast.v1.SubmitResponse\x12J\n" +
@@ -12715,7 +12895,9 @@ const file_holdfast_v1_job_proto_rawDesc = "" +
 	"\bRollback\x12\x1c.holdfast.v1.RollbackRequest\x1a\x1d.holdfast.v1.RollbackResponse\x12;\n" +
 	"\x04Lock\x12\x18.holdfast.v1.LockRequest\x1a\x19.holdfast.v1.LockResponse\x12;\n" +
 	"\x04Seek\x12\x18.holdfast.v1.SeekRequest\x1a\x19.holdfast.v1.SeekResponse\x12D\n" +
-	"\aRescale\x12\x1b.holdfast.v1.RescaleRequest\x1a\x1c.holdfast.v1.RescaleResponse\x12b\n" +
+	"\aRescale\x12\x1b.holdfast.v1.RescaleRequest\x1a\x1c.holdfast.v1.RescaleResponse\x12M\n" +
+	"\n" +
+	"LendLogins\x12\x1e.holdfast.v1.LendLoginsRequest\x1a\x1f.holdfast.v1.LendLoginsResponse\x12b\n" +
 	"\x11ReportProcessExit\x12%.holdfast.v1.ReportProcessExitRequest\x1a&.holdfast.v1.ReportProcessExitResponseB>Z<github.com/holdfast-io/holdfast/proto/holdfast/v1;holdfastv1b\x06proto3"
 
 var (
@@ -12731,7 +12913,7 @@ func file_holdfast_v1_job_proto_rawDescGZIP() []byte {
 }
 
 var file_holdfast_v1_job_proto_enumTypes = make([]protoimpl.EnumInfo, 24)
-var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 134)
+var file_holdfast_v1_job_proto_msgTypes = make([]protoimpl.MessageInfo, 139)
 var file_holdfast_v1_job_proto_goTypes = []any{
 	(RecordErrorAction)(0),             // 0: holdfast.v1.RecordErrorAction
 	(OperatorKind)(0),                  // 1: holdfast.v1.OperatorKind
@@ -12790,117 +12972,122 @@ var file_holdfast_v1_job_proto_goTypes = []any{
 	(*ExponentialDelay)(nil),           // 54: holdfast.v1.ExponentialDelay
 	(*StateBackend)(nil),               // 55: holdfast.v1.StateBackend
 	(*SubmitRequest)(nil),              // 56: holdfast.v1.SubmitRequest
-	(*RestoreFrom)(nil),                // 57: holdfast.v1.RestoreFrom
-	(*SubmitResponse)(nil),             // 58: holdfast.v1.SubmitResponse
-	(*SinkGuarantee)(nil),              // 59: holdfast.v1.SinkGuarantee
-	(*AttachRequest)(nil),              // 60: holdfast.v1.AttachRequest
-	(*AttachedOperator)(nil),           // 61: holdfast.v1.AttachedOperator
-	(*AttachResponse)(nil),             // 62: holdfast.v1.AttachResponse
-	(*AttachedJob)(nil),                // 63: holdfast.v1.AttachedJob
-	(*ListRequest)(nil),                // 64: holdfast.v1.ListRequest
-	(*ListResponse)(nil),               // 65: holdfast.v1.ListResponse
-	(*JobSummary)(nil),                 // 66: holdfast.v1.JobSummary
-	(*ResultStatus)(nil),               // 67: holdfast.v1.ResultStatus
-	(*ViewStatus)(nil),                 // 68: holdfast.v1.ViewStatus
-	(*ReadHistoryRequest)(nil),         // 69: holdfast.v1.ReadHistoryRequest
-	(*ReadHistoryResponse)(nil),        // 70: holdfast.v1.ReadHistoryResponse
-	(*JobSample)(nil),                  // 71: holdfast.v1.JobSample
-	(*JobEvent)(nil),                   // 72: holdfast.v1.JobEvent
-	(*DescribeRequest)(nil),            // 73: holdfast.v1.DescribeRequest
-	(*DescribeResponse)(nil),           // 74: holdfast.v1.DescribeResponse
-	(*JobDescription)(nil),             // 75: holdfast.v1.JobDescription
-	(*ReplicationSlot)(nil),            // 76: holdfast.v1.ReplicationSlot
-	(*Reading)(nil),                    // 77: holdfast.v1.Reading
-	(*ReadingStart)(nil),               // 78: holdfast.v1.ReadingStart
-	(*ParallelismOverride)(nil),        // 79: holdfast.v1.ParallelismOverride
-	(*Generation)(nil),                 // 80: holdfast.v1.Generation
-	(*SinkDescription)(nil),            // 81: holdfast.v1.SinkDescription
-	(*SubtaskDescription)(nil),         // 82: holdfast.v1.SubtaskDescription
-	(*StateTransfer)(nil),              // 83: holdfast.v1.StateTransfer
-	(*SubtaskFlow)(nil),                // 84: holdfast.v1.SubtaskFlow
-	(*HotKey)(nil),                     // 85: holdfast.v1.HotKey
-	(*StateSize)(nil),                  // 86: holdfast.v1.StateSize
-	(*ExceptionRecord)(nil),            // 87: holdfast.v1.ExceptionRecord
-	(*CheckpointCounts)(nil),           // 88: holdfast.v1.CheckpointCounts
-	(*Position)(nil),                   // 89: holdfast.v1.Position
-	(*CancelRequest)(nil),              // 90: holdfast.v1.CancelRequest
-	(*CancelResponse)(nil),             // 91: holdfast.v1.CancelResponse
-	(*ResumeRequest)(nil),              // 92: holdfast.v1.ResumeRequest
-	(*ResumeResponse)(nil),             // 93: holdfast.v1.ResumeResponse
-	(*TriggerCheckpointRequest)(nil),   // 94: holdfast.v1.TriggerCheckpointRequest
-	(*TriggerCheckpointResponse)(nil),  // 95: holdfast.v1.TriggerCheckpointResponse
-	(*TriggerSavepointRequest)(nil),    // 96: holdfast.v1.TriggerSavepointRequest
-	(*TriggerSavepointResponse)(nil),   // 97: holdfast.v1.TriggerSavepointResponse
-	(*StopRequest)(nil),                // 98: holdfast.v1.StopRequest
-	(*StopResponse)(nil),               // 99: holdfast.v1.StopResponse
-	(*DisposeSavepointRequest)(nil),    // 100: holdfast.v1.DisposeSavepointRequest
-	(*DisposeSavepointResponse)(nil),   // 101: holdfast.v1.DisposeSavepointResponse
-	(*GetOperationRequest)(nil),        // 102: holdfast.v1.GetOperationRequest
-	(*GetOperationResponse)(nil),       // 103: holdfast.v1.GetOperationResponse
-	(*ListCheckpointsRequest)(nil),     // 104: holdfast.v1.ListCheckpointsRequest
-	(*ListCheckpointsResponse)(nil),    // 105: holdfast.v1.ListCheckpointsResponse
-	(*DescribeCheckpointRequest)(nil),  // 106: holdfast.v1.DescribeCheckpointRequest
-	(*DescribeCheckpointResponse)(nil), // 107: holdfast.v1.DescribeCheckpointResponse
-	(*SubtaskName)(nil),                // 108: holdfast.v1.SubtaskName
-	(*CheckpointSummary)(nil),          // 109: holdfast.v1.CheckpointSummary
-	(*StatsSummary)(nil),               // 110: holdfast.v1.StatsSummary
-	(*Checkpoint)(nil),                 // 111: holdfast.v1.Checkpoint
-	(*StateHandle)(nil),                // 112: holdfast.v1.StateHandle
-	(*SubtaskAck)(nil),                 // 113: holdfast.v1.SubtaskAck
-	(*SubtaskCheckpointTimes)(nil),     // 114: holdfast.v1.SubtaskCheckpointTimes
-	(*WatchRequest)(nil),               // 115: holdfast.v1.WatchRequest
-	(*WatchResponse)(nil),              // 116: holdfast.v1.WatchResponse
-	(*ResolveSinkRequest)(nil),         // 117: holdfast.v1.ResolveSinkRequest
-	(*ResolveSinkResponse)(nil),        // 118: holdfast.v1.ResolveSinkResponse
-	(*RedirectSinkRequest)(nil),        // 119: holdfast.v1.RedirectSinkRequest
-	(*RedirectSinkResponse)(nil),       // 120: holdfast.v1.RedirectSinkResponse
-	(*DiscardOutputRequest)(nil),       // 121: holdfast.v1.DiscardOutputRequest
-	(*DiscardOutputResponse)(nil),      // 122: holdfast.v1.DiscardOutputResponse
-	(*ReadOutputRequest)(nil),          // 123: holdfast.v1.ReadOutputRequest
-	(*ReadOutputResponse)(nil),         // 124: holdfast.v1.ReadOutputResponse
-	(*RollbackRequest)(nil),            // 125: holdfast.v1.RollbackRequest
-	(*RollbackResponse)(nil),           // 126: holdfast.v1.RollbackResponse
-	(*LockRequest)(nil),                // 127: holdfast.v1.LockRequest
-	(*LockResponse)(nil),               // 128: holdfast.v1.LockResponse
-	(*SeekRequest)(nil),                // 129: holdfast.v1.SeekRequest
-	(*RescaleRequest)(nil),             // 130: holdfast.v1.RescaleRequest
-	(*RescaleResponse)(nil),            // 131: holdfast.v1.RescaleResponse
-	(*ParallelismChange)(nil),          // 132: holdfast.v1.ParallelismChange
-	(*SeekTarget)(nil),                 // 133: holdfast.v1.SeekTarget
-	(*SeekOffsets)(nil),                // 134: holdfast.v1.SeekOffsets
-	(*SeekResponse)(nil),               // 135: holdfast.v1.SeekResponse
-	(*SeekSplit)(nil),                  // 136: holdfast.v1.SeekSplit
-	(*ReportProcessExitRequest)(nil),   // 137: holdfast.v1.ReportProcessExitRequest
-	(*ReportProcessExitResponse)(nil),  // 138: holdfast.v1.ReportProcessExitResponse
-	(*SubmitSqlRequest)(nil),           // 139: holdfast.v1.SubmitSqlRequest
-	(*SubmitSqlResponse)(nil),          // 140: holdfast.v1.SubmitSqlResponse
-	(*SqlColumn)(nil),                  // 141: holdfast.v1.SqlColumn
-	(*VerifySqlRequest)(nil),           // 142: holdfast.v1.VerifySqlRequest
-	(*VerifySqlResponse)(nil),          // 143: holdfast.v1.VerifySqlResponse
-	(*VerifiedView)(nil),               // 144: holdfast.v1.VerifiedView
-	(*DifferingRow)(nil),               // 145: holdfast.v1.DifferingRow
-	nil,                                // 146: holdfast.v1.Operator.SchemasEntry
-	nil,                                // 147: holdfast.v1.SqlScript.SettingsEntry
-	nil,                                // 148: holdfast.v1.SqlScript.OverridesEntry
-	nil,                                // 149: holdfast.v1.SqlScript.DatabaseEntry
-	nil,                                // 150: holdfast.v1.BuiltIn.PropertiesEntry
-	nil,                                // 151: holdfast.v1.SourceSpec.PropertiesEntry
-	nil,                                // 152: holdfast.v1.SinkSpec.PropertiesEntry
-	nil,                                // 153: holdfast.v1.StateBackend.OptionsEntry
-	nil,                                // 154: holdfast.v1.RedirectSinkRequest.TopicsEntry
-	nil,                                // 155: holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	nil,                                // 156: holdfast.v1.SubmitSqlRequest.DatabaseEntry
-	nil,                                // 157: holdfast.v1.SubmitSqlRequest.SettingsEntry
-	(*Error)(nil),                      // 158: holdfast.v1.Error
-	(*Usage)(nil),                      // 159: holdfast.v1.Usage
-	(*Process)(nil),                    // 160: holdfast.v1.Process
-	(*FunctionTime)(nil),               // 161: holdfast.v1.FunctionTime
-	(*ListMetricsRequest)(nil),         // 162: holdfast.v1.ListMetricsRequest
-	(*PeekRequest)(nil),                // 163: holdfast.v1.PeekRequest
-	(*ReadLogsRequest)(nil),            // 164: holdfast.v1.ReadLogsRequest
-	(*ListMetricsResponse)(nil),        // 165: holdfast.v1.ListMetricsResponse
-	(*PeekResponse)(nil),               // 166: holdfast.v1.PeekResponse
-	(*ReadLogsResponse)(nil),           // 167: holdfast.v1.ReadLogsResponse
+	(*Login)(nil),                      // 57: holdfast.v1.Login
+	(*LendLoginsRequest)(nil),          // 58: holdfast.v1.LendLoginsRequest
+	(*LendLoginsResponse)(nil),         // 59: holdfast.v1.LendLoginsResponse
+	(*RestoreFrom)(nil),                // 60: holdfast.v1.RestoreFrom
+	(*SubmitResponse)(nil),             // 61: holdfast.v1.SubmitResponse
+	(*SinkGuarantee)(nil),              // 62: holdfast.v1.SinkGuarantee
+	(*AttachRequest)(nil),              // 63: holdfast.v1.AttachRequest
+	(*AttachedOperator)(nil),           // 64: holdfast.v1.AttachedOperator
+	(*AttachResponse)(nil),             // 65: holdfast.v1.AttachResponse
+	(*AttachedJob)(nil),                // 66: holdfast.v1.AttachedJob
+	(*ListRequest)(nil),                // 67: holdfast.v1.ListRequest
+	(*ListResponse)(nil),               // 68: holdfast.v1.ListResponse
+	(*JobSummary)(nil),                 // 69: holdfast.v1.JobSummary
+	(*ResultStatus)(nil),               // 70: holdfast.v1.ResultStatus
+	(*ViewStatus)(nil),                 // 71: holdfast.v1.ViewStatus
+	(*ReadHistoryRequest)(nil),         // 72: holdfast.v1.ReadHistoryRequest
+	(*ReadHistoryResponse)(nil),        // 73: holdfast.v1.ReadHistoryResponse
+	(*JobSample)(nil),                  // 74: holdfast.v1.JobSample
+	(*JobEvent)(nil),                   // 75: holdfast.v1.JobEvent
+	(*DescribeRequest)(nil),            // 76: holdfast.v1.DescribeRequest
+	(*DescribeResponse)(nil),           // 77: holdfast.v1.DescribeResponse
+	(*JobDescription)(nil),             // 78: holdfast.v1.JobDescription
+	(*ReplicationSlot)(nil),            // 79: holdfast.v1.ReplicationSlot
+	(*Reading)(nil),                    // 80: holdfast.v1.Reading
+	(*ReadingStart)(nil),               // 81: holdfast.v1.ReadingStart
+	(*ParallelismOverride)(nil),        // 82: holdfast.v1.ParallelismOverride
+	(*Generation)(nil),                 // 83: holdfast.v1.Generation
+	(*SinkDescription)(nil),            // 84: holdfast.v1.SinkDescription
+	(*SubtaskDescription)(nil),         // 85: holdfast.v1.SubtaskDescription
+	(*StateTransfer)(nil),              // 86: holdfast.v1.StateTransfer
+	(*SubtaskFlow)(nil),                // 87: holdfast.v1.SubtaskFlow
+	(*HotKey)(nil),                     // 88: holdfast.v1.HotKey
+	(*StateSize)(nil),                  // 89: holdfast.v1.StateSize
+	(*ExceptionRecord)(nil),            // 90: holdfast.v1.ExceptionRecord
+	(*CheckpointCounts)(nil),           // 91: holdfast.v1.CheckpointCounts
+	(*Position)(nil),                   // 92: holdfast.v1.Position
+	(*CancelRequest)(nil),              // 93: holdfast.v1.CancelRequest
+	(*CancelResponse)(nil),             // 94: holdfast.v1.CancelResponse
+	(*ResumeRequest)(nil),              // 95: holdfast.v1.ResumeRequest
+	(*ResumeResponse)(nil),             // 96: holdfast.v1.ResumeResponse
+	(*TriggerCheckpointRequest)(nil),   // 97: holdfast.v1.TriggerCheckpointRequest
+	(*TriggerCheckpointResponse)(nil),  // 98: holdfast.v1.TriggerCheckpointResponse
+	(*TriggerSavepointRequest)(nil),    // 99: holdfast.v1.TriggerSavepointRequest
+	(*TriggerSavepointResponse)(nil),   // 100: holdfast.v1.TriggerSavepointResponse
+	(*StopRequest)(nil),                // 101: holdfast.v1.StopRequest
+	(*StopResponse)(nil),               // 102: holdfast.v1.StopResponse
+	(*DisposeSavepointRequest)(nil),    // 103: holdfast.v1.DisposeSavepointRequest
+	(*DisposeSavepointResponse)(nil),   // 104: holdfast.v1.DisposeSavepointResponse
+	(*GetOperationRequest)(nil),        // 105: holdfast.v1.GetOperationRequest
+	(*GetOperationResponse)(nil),       // 106: holdfast.v1.GetOperationResponse
+	(*ListCheckpointsRequest)(nil),     // 107: holdfast.v1.ListCheckpointsRequest
+	(*ListCheckpointsResponse)(nil),    // 108: holdfast.v1.ListCheckpointsResponse
+	(*DescribeCheckpointRequest)(nil),  // 109: holdfast.v1.DescribeCheckpointRequest
+	(*DescribeCheckpointResponse)(nil), // 110: holdfast.v1.DescribeCheckpointResponse
+	(*SubtaskName)(nil),                // 111: holdfast.v1.SubtaskName
+	(*CheckpointSummary)(nil),          // 112: holdfast.v1.CheckpointSummary
+	(*StatsSummary)(nil),               // 113: holdfast.v1.StatsSummary
+	(*Checkpoint)(nil),                 // 114: holdfast.v1.Checkpoint
+	(*StateHandle)(nil),                // 115: holdfast.v1.StateHandle
+	(*SubtaskAck)(nil),                 // 116: holdfast.v1.SubtaskAck
+	(*SubtaskCheckpointTimes)(nil),     // 117: holdfast.v1.SubtaskCheckpointTimes
+	(*WatchRequest)(nil),               // 118: holdfast.v1.WatchRequest
+	(*WatchResponse)(nil),              // 119: holdfast.v1.WatchResponse
+	(*ResolveSinkRequest)(nil),         // 120: holdfast.v1.ResolveSinkRequest
+	(*ResolveSinkResponse)(nil),        // 121: holdfast.v1.ResolveSinkResponse
+	(*RedirectSinkRequest)(nil),        // 122: holdfast.v1.RedirectSinkRequest
+	(*RedirectSinkResponse)(nil),       // 123: holdfast.v1.RedirectSinkResponse
+	(*DiscardOutputRequest)(nil),       // 124: holdfast.v1.DiscardOutputRequest
+	(*DiscardOutputResponse)(nil),      // 125: holdfast.v1.DiscardOutputResponse
+	(*ReadOutputRequest)(nil),          // 126: holdfast.v1.ReadOutputRequest
+	(*ReadOutputResponse)(nil),         // 127: holdfast.v1.ReadOutputResponse
+	(*RollbackRequest)(nil),            // 128: holdfast.v1.RollbackRequest
+	(*RollbackResponse)(nil),           // 129: holdfast.v1.RollbackResponse
+	(*LockRequest)(nil),                // 130: holdfast.v1.LockRequest
+	(*LockResponse)(nil),               // 131: holdfast.v1.LockResponse
+	(*SeekRequest)(nil),                // 132: holdfast.v1.SeekRequest
+	(*RescaleRequest)(nil),             // 133: holdfast.v1.RescaleRequest
+	(*RescaleResponse)(nil),            // 134: holdfast.v1.RescaleResponse
+	(*ParallelismChange)(nil),          // 135: holdfast.v1.ParallelismChange
+	(*SeekTarget)(nil),                 // 136: holdfast.v1.SeekTarget
+	(*SeekOffsets)(nil),                // 137: holdfast.v1.SeekOffsets
+	(*SeekResponse)(nil),               // 138: holdfast.v1.SeekResponse
+	(*SeekSplit)(nil),                  // 139: holdfast.v1.SeekSplit
+	(*ReportProcessExitRequest)(nil),   // 140: holdfast.v1.ReportProcessExitRequest
+	(*ReportProcessExitResponse)(nil),  // 141: holdfast.v1.ReportProcessExitResponse
+	(*SubmitSqlRequest)(nil),           // 142: holdfast.v1.SubmitSqlRequest
+	(*SubmitSqlResponse)(nil),          // 143: holdfast.v1.SubmitSqlResponse
+	(*SqlColumn)(nil),                  // 144: holdfast.v1.SqlColumn
+	(*VerifySqlRequest)(nil),           // 145: holdfast.v1.VerifySqlRequest
+	(*VerifySqlResponse)(nil),          // 146: holdfast.v1.VerifySqlResponse
+	(*VerifiedView)(nil),               // 147: holdfast.v1.VerifiedView
+	(*DifferingRow)(nil),               // 148: holdfast.v1.DifferingRow
+	nil,                                // 149: holdfast.v1.Operator.SchemasEntry
+	nil,                                // 150: holdfast.v1.SqlScript.SettingsEntry
+	nil,                                // 151: holdfast.v1.SqlScript.OverridesEntry
+	nil,                                // 152: holdfast.v1.SqlScript.DatabaseEntry
+	nil,                                // 153: holdfast.v1.BuiltIn.PropertiesEntry
+	nil,                                // 154: holdfast.v1.SourceSpec.PropertiesEntry
+	nil,                                // 155: holdfast.v1.SinkSpec.PropertiesEntry
+	nil,                                // 156: holdfast.v1.StateBackend.OptionsEntry
+	nil,                                // 157: holdfast.v1.Login.PropertiesEntry
+	nil,                                // 158: holdfast.v1.Login.SecretsEntry
+	nil,                                // 159: holdfast.v1.RedirectSinkRequest.TopicsEntry
+	nil,                                // 160: holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	nil,                                // 161: holdfast.v1.SubmitSqlRequest.DatabaseEntry
+	nil,                                // 162: holdfast.v1.SubmitSqlRequest.SettingsEntry
+	(*Error)(nil),                      // 163: holdfast.v1.Error
+	(*Usage)(nil),                      // 164: holdfast.v1.Usage
+	(*Process)(nil),                    // 165: holdfast.v1.Process
+	(*FunctionTime)(nil),               // 166: holdfast.v1.FunctionTime
+	(*ListMetricsRequest)(nil),         // 167: holdfast.v1.ListMetricsRequest
+	(*PeekRequest)(nil),                // 168: holdfast.v1.PeekRequest
+	(*ReadLogsRequest)(nil),            // 169: holdfast.v1.ReadLogsRequest
+	(*ListMetricsResponse)(nil),        // 170: holdfast.v1.ListMetricsResponse
+	(*PeekResponse)(nil),               // 171: holdfast.v1.PeekResponse
+	(*ReadLogsResponse)(nil),           // 172: holdfast.v1.ReadLogsResponse
 }
 var file_holdfast_v1_job_proto_depIdxs = []int32{
 	25,  // 0: holdfast.v1.JobSpec.operators:type_name -> holdfast.v1.Operator
@@ -12917,14 +13104,14 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	37,  // 11: holdfast.v1.Operator.watermarks:type_name -> holdfast.v1.WatermarkStrategy
 	30,  // 12: holdfast.v1.Operator.definition:type_name -> holdfast.v1.OperatorDefinition
 	29,  // 13: holdfast.v1.Operator.built_in:type_name -> holdfast.v1.BuiltIn
-	146, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
+	149, // 14: holdfast.v1.Operator.schemas:type_name -> holdfast.v1.Operator.SchemasEntry
 	28,  // 15: holdfast.v1.Operator.hold:type_name -> holdfast.v1.Hold
 	26,  // 16: holdfast.v1.Operator.sql:type_name -> holdfast.v1.SqlOperator
 	27,  // 17: holdfast.v1.SqlOperator.script:type_name -> holdfast.v1.SqlScript
-	147, // 18: holdfast.v1.SqlScript.settings:type_name -> holdfast.v1.SqlScript.SettingsEntry
-	148, // 19: holdfast.v1.SqlScript.overrides:type_name -> holdfast.v1.SqlScript.OverridesEntry
-	149, // 20: holdfast.v1.SqlScript.database:type_name -> holdfast.v1.SqlScript.DatabaseEntry
-	150, // 21: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
+	150, // 18: holdfast.v1.SqlScript.settings:type_name -> holdfast.v1.SqlScript.SettingsEntry
+	151, // 19: holdfast.v1.SqlScript.overrides:type_name -> holdfast.v1.SqlScript.OverridesEntry
+	152, // 20: holdfast.v1.SqlScript.database:type_name -> holdfast.v1.SqlScript.DatabaseEntry
+	153, // 21: holdfast.v1.BuiltIn.properties:type_name -> holdfast.v1.BuiltIn.PropertiesEntry
 	1,   // 22: holdfast.v1.OperatorDefinition.kind:type_name -> holdfast.v1.OperatorKind
 	31,  // 23: holdfast.v1.OperatorDefinition.windows:type_name -> holdfast.v1.WindowDefinition
 	32,  // 24: holdfast.v1.OperatorDefinition.aggregates:type_name -> holdfast.v1.AggregateDefinition
@@ -12940,10 +13127,10 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	42,  // 34: holdfast.v1.OperatorStateDescriptor.migrates:type_name -> holdfast.v1.MigratedType
 	6,   // 35: holdfast.v1.StateTtl.update_type:type_name -> holdfast.v1.TtlUpdateType
 	7,   // 36: holdfast.v1.StateTtl.visibility:type_name -> holdfast.v1.TtlVisibility
-	151, // 37: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
+	154, // 37: holdfast.v1.SourceSpec.properties:type_name -> holdfast.v1.SourceSpec.PropertiesEntry
 	46,  // 38: holdfast.v1.SourceSpec.traits:type_name -> holdfast.v1.SourceTraits
 	8,   // 39: holdfast.v1.SinkSpec.delivery_guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	152, // 40: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
+	155, // 40: holdfast.v1.SinkSpec.properties:type_name -> holdfast.v1.SinkSpec.PropertiesEntry
 	48,  // 41: holdfast.v1.SinkSpec.traits:type_name -> holdfast.v1.SinkTraits
 	11,  // 42: holdfast.v1.CheckpointConfig.mode:type_name -> holdfast.v1.CheckpointMode
 	9,   // 43: holdfast.v1.CheckpointConfig.storage:type_name -> holdfast.v1.CheckpointStorage
@@ -12952,166 +13139,172 @@ var file_holdfast_v1_job_proto_depIdxs = []int32{
 	52,  // 46: holdfast.v1.RestartStrategy.fixed_delay:type_name -> holdfast.v1.FixedDelay
 	54,  // 47: holdfast.v1.RestartStrategy.exponential_delay:type_name -> holdfast.v1.ExponentialDelay
 	53,  // 48: holdfast.v1.RestartStrategy.failure_rate:type_name -> holdfast.v1.FailureRate
-	153, // 49: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
+	156, // 49: holdfast.v1.StateBackend.options:type_name -> holdfast.v1.StateBackend.OptionsEntry
 	24,  // 50: holdfast.v1.SubmitRequest.spec:type_name -> holdfast.v1.JobSpec
-	57,  // 51: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
-	15,  // 52: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
-	14,  // 53: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
-	24,  // 54: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
-	59,  // 55: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	8,   // 56: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
-	61,  // 57: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
-	38,  // 58: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
-	41,  // 59: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
-	63,  // 60: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
-	25,  // 61: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
-	0,   // 62: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
-	66,  // 63: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
-	12,  // 64: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
-	67,  // 65: holdfast.v1.JobSummary.results:type_name -> holdfast.v1.ResultStatus
-	68,  // 66: holdfast.v1.ResultStatus.views:type_name -> holdfast.v1.ViewStatus
-	35,  // 67: holdfast.v1.ResultStatus.why:type_name -> holdfast.v1.Cause
-	35,  // 68: holdfast.v1.ResultStatus.readings:type_name -> holdfast.v1.Cause
-	35,  // 69: holdfast.v1.ViewStatus.why:type_name -> holdfast.v1.Cause
-	71,  // 70: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
-	72,  // 71: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
-	12,  // 72: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
-	16,  // 73: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
-	87,  // 74: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
-	75,  // 75: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
-	66,  // 76: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
-	24,  // 77: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
-	82,  // 78: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
-	158, // 79: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
-	87,  // 80: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
-	88,  // 81: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
-	81,  // 82: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
-	80,  // 83: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
-	79,  // 84: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
-	33,  // 85: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
-	40,  // 86: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
-	159, // 87: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
-	160, // 88: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
-	77,  // 89: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
-	76,  // 90: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
-	59,  // 91: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
-	78,  // 92: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
-	17,  // 93: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
-	158, // 94: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
-	158, // 95: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
-	48,  // 96: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
-	13,  // 97: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
-	89,  // 98: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
-	86,  // 99: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
-	84,  // 100: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
-	83,  // 101: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
-	85,  // 102: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
-	33,  // 103: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
-	161, // 104: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
-	35,  // 105: holdfast.v1.SubtaskFlow.causes:type_name -> holdfast.v1.Cause
-	158, // 106: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
-	18,  // 107: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
-	12,  // 108: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
-	12,  // 109: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
-	19,  // 110: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
-	111, // 111: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	158, // 112: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
-	111, // 113: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
-	88,  // 114: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
-	109, // 115: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
-	111, // 116: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
-	108, // 117: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
-	110, // 118: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
-	110, // 119: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
-	110, // 120: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
-	20,  // 121: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
-	21,  // 122: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
-	113, // 123: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
-	158, // 124: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
-	22,  // 125: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
-	23,  // 126: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
-	158, // 127: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
-	89,  // 128: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
-	114, // 129: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
-	112, // 130: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
-	40,  // 131: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
-	33,  // 132: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
-	75,  // 133: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
-	154, // 134: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
-	155, // 135: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
-	133, // 136: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
-	132, // 137: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
-	134, // 138: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
-	89,  // 139: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
-	136, // 140: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
-	156, // 141: holdfast.v1.SubmitSqlRequest.database:type_name -> holdfast.v1.SubmitSqlRequest.DatabaseEntry
-	157, // 142: holdfast.v1.SubmitSqlRequest.settings:type_name -> holdfast.v1.SubmitSqlRequest.SettingsEntry
-	141, // 143: holdfast.v1.SubmitSqlResponse.columns:type_name -> holdfast.v1.SqlColumn
-	144, // 144: holdfast.v1.VerifySqlResponse.views:type_name -> holdfast.v1.VerifiedView
-	145, // 145: holdfast.v1.VerifiedView.differences:type_name -> holdfast.v1.DifferingRow
-	56,  // 146: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
-	139, // 147: holdfast.v1.JobService.SubmitSql:input_type -> holdfast.v1.SubmitSqlRequest
-	142, // 148: holdfast.v1.JobService.VerifySql:input_type -> holdfast.v1.VerifySqlRequest
-	60,  // 149: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
-	64,  // 150: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
-	73,  // 151: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
-	69,  // 152: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
-	90,  // 153: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
-	92,  // 154: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
-	98,  // 155: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
-	96,  // 156: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
-	100, // 157: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
-	94,  // 158: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
-	102, // 159: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
-	104, // 160: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
-	106, // 161: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
-	115, // 162: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
-	162, // 163: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
-	163, // 164: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
-	164, // 165: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
-	117, // 166: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
-	119, // 167: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
-	121, // 168: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
-	123, // 169: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
-	125, // 170: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
-	127, // 171: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
-	129, // 172: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
-	130, // 173: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
-	137, // 174: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
-	58,  // 175: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
-	140, // 176: holdfast.v1.JobService.SubmitSql:output_type -> holdfast.v1.SubmitSqlResponse
-	143, // 177: holdfast.v1.JobService.VerifySql:output_type -> holdfast.v1.VerifySqlResponse
-	62,  // 178: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
-	65,  // 179: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
-	74,  // 180: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
-	70,  // 181: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
-	91,  // 182: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
-	93,  // 183: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
-	99,  // 184: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
-	97,  // 185: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
-	101, // 186: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
-	95,  // 187: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
-	103, // 188: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
-	105, // 189: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
-	107, // 190: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
-	116, // 191: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
-	165, // 192: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
-	166, // 193: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
-	167, // 194: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
-	118, // 195: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
-	120, // 196: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
-	122, // 197: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
-	124, // 198: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
-	126, // 199: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
-	128, // 200: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
-	135, // 201: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
-	131, // 202: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
-	138, // 203: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
-	175, // [175:204] is the sub-list for method output_type
-	146, // [146:175] is the sub-list for method input_type
-	146, // [146:146] is the sub-list for extension type_name
-	146, // [146:146] is the sub-list for extension extendee
-	0,   // [0:146] is the sub-list for field type_name
+	60,  // 51: holdfast.v1.SubmitRequest.restore:type_name -> holdfast.v1.RestoreFrom
+	57,  // 52: holdfast.v1.SubmitRequest.logins:type_name -> holdfast.v1.Login
+	157, // 53: holdfast.v1.Login.properties:type_name -> holdfast.v1.Login.PropertiesEntry
+	158, // 54: holdfast.v1.Login.secrets:type_name -> holdfast.v1.Login.SecretsEntry
+	57,  // 55: holdfast.v1.LendLoginsRequest.logins:type_name -> holdfast.v1.Login
+	15,  // 56: holdfast.v1.RestoreFrom.claim_mode:type_name -> holdfast.v1.ClaimMode
+	14,  // 57: holdfast.v1.RestoreFrom.output_mode:type_name -> holdfast.v1.OutputMode
+	24,  // 58: holdfast.v1.SubmitResponse.spec:type_name -> holdfast.v1.JobSpec
+	62,  // 59: holdfast.v1.SubmitResponse.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	8,   // 60: holdfast.v1.SinkGuarantee.guarantee:type_name -> holdfast.v1.DeliveryGuarantee
+	64,  // 61: holdfast.v1.AttachRequest.operators:type_name -> holdfast.v1.AttachedOperator
+	38,  // 62: holdfast.v1.AttachedOperator.types:type_name -> holdfast.v1.Elsewhere
+	41,  // 63: holdfast.v1.AttachedOperator.states:type_name -> holdfast.v1.StateDescriptor
+	66,  // 64: holdfast.v1.AttachResponse.jobs:type_name -> holdfast.v1.AttachedJob
+	25,  // 65: holdfast.v1.AttachedJob.operators:type_name -> holdfast.v1.Operator
+	0,   // 66: holdfast.v1.AttachedJob.record_error_action:type_name -> holdfast.v1.RecordErrorAction
+	69,  // 67: holdfast.v1.ListResponse.jobs:type_name -> holdfast.v1.JobSummary
+	12,  // 68: holdfast.v1.JobSummary.status:type_name -> holdfast.v1.JobStatus
+	70,  // 69: holdfast.v1.JobSummary.results:type_name -> holdfast.v1.ResultStatus
+	71,  // 70: holdfast.v1.ResultStatus.views:type_name -> holdfast.v1.ViewStatus
+	35,  // 71: holdfast.v1.ResultStatus.why:type_name -> holdfast.v1.Cause
+	35,  // 72: holdfast.v1.ResultStatus.readings:type_name -> holdfast.v1.Cause
+	35,  // 73: holdfast.v1.ViewStatus.why:type_name -> holdfast.v1.Cause
+	74,  // 74: holdfast.v1.ReadHistoryResponse.samples:type_name -> holdfast.v1.JobSample
+	75,  // 75: holdfast.v1.ReadHistoryResponse.events:type_name -> holdfast.v1.JobEvent
+	12,  // 76: holdfast.v1.JobSample.status:type_name -> holdfast.v1.JobStatus
+	16,  // 77: holdfast.v1.JobEvent.kind:type_name -> holdfast.v1.JobEventKind
+	90,  // 78: holdfast.v1.JobEvent.exception:type_name -> holdfast.v1.ExceptionRecord
+	78,  // 79: holdfast.v1.DescribeResponse.job:type_name -> holdfast.v1.JobDescription
+	69,  // 80: holdfast.v1.JobDescription.summary:type_name -> holdfast.v1.JobSummary
+	24,  // 81: holdfast.v1.JobDescription.spec:type_name -> holdfast.v1.JobSpec
+	85,  // 82: holdfast.v1.JobDescription.subtasks:type_name -> holdfast.v1.SubtaskDescription
+	163, // 83: holdfast.v1.JobDescription.reason:type_name -> holdfast.v1.Error
+	90,  // 84: holdfast.v1.JobDescription.exceptions:type_name -> holdfast.v1.ExceptionRecord
+	91,  // 85: holdfast.v1.JobDescription.checkpoint_counts:type_name -> holdfast.v1.CheckpointCounts
+	84,  // 86: holdfast.v1.JobDescription.sinks:type_name -> holdfast.v1.SinkDescription
+	83,  // 87: holdfast.v1.JobDescription.generations:type_name -> holdfast.v1.Generation
+	82,  // 88: holdfast.v1.JobDescription.parallelism_overrides:type_name -> holdfast.v1.ParallelismOverride
+	33,  // 89: holdfast.v1.JobDescription.totals:type_name -> holdfast.v1.OperatorTotals
+	40,  // 90: holdfast.v1.JobDescription.key_types:type_name -> holdfast.v1.KeyType
+	164, // 91: holdfast.v1.JobDescription.usage:type_name -> holdfast.v1.Usage
+	165, // 92: holdfast.v1.JobDescription.processes:type_name -> holdfast.v1.Process
+	80,  // 93: holdfast.v1.JobDescription.readings:type_name -> holdfast.v1.Reading
+	79,  // 94: holdfast.v1.JobDescription.replication_slots:type_name -> holdfast.v1.ReplicationSlot
+	62,  // 95: holdfast.v1.JobDescription.guarantees:type_name -> holdfast.v1.SinkGuarantee
+	81,  // 96: holdfast.v1.Reading.starts:type_name -> holdfast.v1.ReadingStart
+	17,  // 97: holdfast.v1.Generation.status:type_name -> holdfast.v1.GenerationStatus
+	163, // 98: holdfast.v1.Generation.reason:type_name -> holdfast.v1.Error
+	163, // 99: holdfast.v1.SinkDescription.problem:type_name -> holdfast.v1.Error
+	48,  // 100: holdfast.v1.SinkDescription.traits:type_name -> holdfast.v1.SinkTraits
+	13,  // 101: holdfast.v1.SubtaskDescription.status:type_name -> holdfast.v1.SubtaskStatus
+	92,  // 102: holdfast.v1.SubtaskDescription.positions:type_name -> holdfast.v1.Position
+	89,  // 103: holdfast.v1.SubtaskDescription.states:type_name -> holdfast.v1.StateSize
+	87,  // 104: holdfast.v1.SubtaskDescription.flow:type_name -> holdfast.v1.SubtaskFlow
+	86,  // 105: holdfast.v1.SubtaskDescription.transfer:type_name -> holdfast.v1.StateTransfer
+	88,  // 106: holdfast.v1.SubtaskFlow.hot_keys:type_name -> holdfast.v1.HotKey
+	33,  // 107: holdfast.v1.SubtaskFlow.totals:type_name -> holdfast.v1.OperatorTotals
+	166, // 108: holdfast.v1.SubtaskFlow.functions:type_name -> holdfast.v1.FunctionTime
+	35,  // 109: holdfast.v1.SubtaskFlow.causes:type_name -> holdfast.v1.Cause
+	163, // 110: holdfast.v1.ExceptionRecord.error:type_name -> holdfast.v1.Error
+	18,  // 111: holdfast.v1.ExceptionRecord.exception_class:type_name -> holdfast.v1.ExceptionClass
+	12,  // 112: holdfast.v1.CancelResponse.status:type_name -> holdfast.v1.JobStatus
+	12,  // 113: holdfast.v1.ResumeResponse.status:type_name -> holdfast.v1.JobStatus
+	19,  // 114: holdfast.v1.GetOperationResponse.status:type_name -> holdfast.v1.OperationStatus
+	114, // 115: holdfast.v1.GetOperationResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	163, // 116: holdfast.v1.GetOperationResponse.error:type_name -> holdfast.v1.Error
+	114, // 117: holdfast.v1.ListCheckpointsResponse.checkpoints:type_name -> holdfast.v1.Checkpoint
+	91,  // 118: holdfast.v1.ListCheckpointsResponse.counts:type_name -> holdfast.v1.CheckpointCounts
+	112, // 119: holdfast.v1.ListCheckpointsResponse.summary:type_name -> holdfast.v1.CheckpointSummary
+	114, // 120: holdfast.v1.DescribeCheckpointResponse.checkpoint:type_name -> holdfast.v1.Checkpoint
+	111, // 121: holdfast.v1.DescribeCheckpointResponse.missing:type_name -> holdfast.v1.SubtaskName
+	113, // 122: holdfast.v1.CheckpointSummary.end_to_end_ms:type_name -> holdfast.v1.StatsSummary
+	113, // 123: holdfast.v1.CheckpointSummary.state_bytes:type_name -> holdfast.v1.StatsSummary
+	113, // 124: holdfast.v1.CheckpointSummary.flushed_bytes:type_name -> holdfast.v1.StatsSummary
+	20,  // 125: holdfast.v1.Checkpoint.status:type_name -> holdfast.v1.CheckpointStatus
+	21,  // 126: holdfast.v1.Checkpoint.trigger:type_name -> holdfast.v1.CheckpointTrigger
+	116, // 127: holdfast.v1.Checkpoint.acks:type_name -> holdfast.v1.SubtaskAck
+	163, // 128: holdfast.v1.Checkpoint.reason:type_name -> holdfast.v1.Error
+	22,  // 129: holdfast.v1.Checkpoint.kind:type_name -> holdfast.v1.CheckpointKind
+	23,  // 130: holdfast.v1.Checkpoint.then:type_name -> holdfast.v1.BarrierThen
+	163, // 131: holdfast.v1.Checkpoint.export_error:type_name -> holdfast.v1.Error
+	92,  // 132: holdfast.v1.SubtaskAck.positions:type_name -> holdfast.v1.Position
+	117, // 133: holdfast.v1.SubtaskAck.times:type_name -> holdfast.v1.SubtaskCheckpointTimes
+	115, // 134: holdfast.v1.SubtaskAck.handles:type_name -> holdfast.v1.StateHandle
+	40,  // 135: holdfast.v1.SubtaskAck.key_types:type_name -> holdfast.v1.KeyType
+	33,  // 136: holdfast.v1.SubtaskAck.totals:type_name -> holdfast.v1.OperatorTotals
+	78,  // 137: holdfast.v1.WatchResponse.job:type_name -> holdfast.v1.JobDescription
+	159, // 138: holdfast.v1.RedirectSinkRequest.topics:type_name -> holdfast.v1.RedirectSinkRequest.TopicsEntry
+	160, // 139: holdfast.v1.RedirectSinkRequest.properties:type_name -> holdfast.v1.RedirectSinkRequest.PropertiesEntry
+	136, // 140: holdfast.v1.SeekRequest.to:type_name -> holdfast.v1.SeekTarget
+	135, // 141: holdfast.v1.RescaleResponse.changes:type_name -> holdfast.v1.ParallelismChange
+	137, // 142: holdfast.v1.SeekTarget.offsets:type_name -> holdfast.v1.SeekOffsets
+	92,  // 143: holdfast.v1.SeekOffsets.positions:type_name -> holdfast.v1.Position
+	139, // 144: holdfast.v1.SeekResponse.splits:type_name -> holdfast.v1.SeekSplit
+	161, // 145: holdfast.v1.SubmitSqlRequest.database:type_name -> holdfast.v1.SubmitSqlRequest.DatabaseEntry
+	162, // 146: holdfast.v1.SubmitSqlRequest.settings:type_name -> holdfast.v1.SubmitSqlRequest.SettingsEntry
+	144, // 147: holdfast.v1.SubmitSqlResponse.columns:type_name -> holdfast.v1.SqlColumn
+	147, // 148: holdfast.v1.VerifySqlResponse.views:type_name -> holdfast.v1.VerifiedView
+	148, // 149: holdfast.v1.VerifiedView.differences:type_name -> holdfast.v1.DifferingRow
+	56,  // 150: holdfast.v1.JobService.Submit:input_type -> holdfast.v1.SubmitRequest
+	142, // 151: holdfast.v1.JobService.SubmitSql:input_type -> holdfast.v1.SubmitSqlRequest
+	145, // 152: holdfast.v1.JobService.VerifySql:input_type -> holdfast.v1.VerifySqlRequest
+	63,  // 153: holdfast.v1.JobService.Attach:input_type -> holdfast.v1.AttachRequest
+	67,  // 154: holdfast.v1.JobService.List:input_type -> holdfast.v1.ListRequest
+	76,  // 155: holdfast.v1.JobService.Describe:input_type -> holdfast.v1.DescribeRequest
+	72,  // 156: holdfast.v1.JobService.ReadHistory:input_type -> holdfast.v1.ReadHistoryRequest
+	93,  // 157: holdfast.v1.JobService.Cancel:input_type -> holdfast.v1.CancelRequest
+	95,  // 158: holdfast.v1.JobService.Resume:input_type -> holdfast.v1.ResumeRequest
+	101, // 159: holdfast.v1.JobService.Stop:input_type -> holdfast.v1.StopRequest
+	99,  // 160: holdfast.v1.JobService.TriggerSavepoint:input_type -> holdfast.v1.TriggerSavepointRequest
+	103, // 161: holdfast.v1.JobService.DisposeSavepoint:input_type -> holdfast.v1.DisposeSavepointRequest
+	97,  // 162: holdfast.v1.JobService.TriggerCheckpoint:input_type -> holdfast.v1.TriggerCheckpointRequest
+	105, // 163: holdfast.v1.JobService.GetOperation:input_type -> holdfast.v1.GetOperationRequest
+	107, // 164: holdfast.v1.JobService.ListCheckpoints:input_type -> holdfast.v1.ListCheckpointsRequest
+	109, // 165: holdfast.v1.JobService.DescribeCheckpoint:input_type -> holdfast.v1.DescribeCheckpointRequest
+	118, // 166: holdfast.v1.JobService.Watch:input_type -> holdfast.v1.WatchRequest
+	167, // 167: holdfast.v1.JobService.ListMetrics:input_type -> holdfast.v1.ListMetricsRequest
+	168, // 168: holdfast.v1.JobService.Peek:input_type -> holdfast.v1.PeekRequest
+	169, // 169: holdfast.v1.JobService.ReadLogs:input_type -> holdfast.v1.ReadLogsRequest
+	120, // 170: holdfast.v1.JobService.ResolveSink:input_type -> holdfast.v1.ResolveSinkRequest
+	122, // 171: holdfast.v1.JobService.RedirectSink:input_type -> holdfast.v1.RedirectSinkRequest
+	124, // 172: holdfast.v1.JobService.DiscardOutput:input_type -> holdfast.v1.DiscardOutputRequest
+	126, // 173: holdfast.v1.JobService.ReadOutput:input_type -> holdfast.v1.ReadOutputRequest
+	128, // 174: holdfast.v1.JobService.Rollback:input_type -> holdfast.v1.RollbackRequest
+	130, // 175: holdfast.v1.JobService.Lock:input_type -> holdfast.v1.LockRequest
+	132, // 176: holdfast.v1.JobService.Seek:input_type -> holdfast.v1.SeekRequest
+	133, // 177: holdfast.v1.JobService.Rescale:input_type -> holdfast.v1.RescaleRequest
+	58,  // 178: holdfast.v1.JobService.LendLogins:input_type -> holdfast.v1.LendLoginsRequest
+	140, // 179: holdfast.v1.JobService.ReportProcessExit:input_type -> holdfast.v1.ReportProcessExitRequest
+	61,  // 180: holdfast.v1.JobService.Submit:output_type -> holdfast.v1.SubmitResponse
+	143, // 181: holdfast.v1.JobService.SubmitSql:output_type -> holdfast.v1.SubmitSqlResponse
+	146, // 182: holdfast.v1.JobService.VerifySql:output_type -> holdfast.v1.VerifySqlResponse
+	65,  // 183: holdfast.v1.JobService.Attach:output_type -> holdfast.v1.AttachResponse
+	68,  // 184: holdfast.v1.JobService.List:output_type -> holdfast.v1.ListResponse
+	77,  // 185: holdfast.v1.JobService.Describe:output_type -> holdfast.v1.DescribeResponse
+	73,  // 186: holdfast.v1.JobService.ReadHistory:output_type -> holdfast.v1.ReadHistoryResponse
+	94,  // 187: holdfast.v1.JobService.Cancel:output_type -> holdfast.v1.CancelResponse
+	96,  // 188: holdfast.v1.JobService.Resume:output_type -> holdfast.v1.ResumeResponse
+	102, // 189: holdfast.v1.JobService.Stop:output_type -> holdfast.v1.StopResponse
+	100, // 190: holdfast.v1.JobService.TriggerSavepoint:output_type -> holdfast.v1.TriggerSavepointResponse
+	104, // 191: holdfast.v1.JobService.DisposeSavepoint:output_type -> holdfast.v1.DisposeSavepointResponse
+	98,  // 192: holdfast.v1.JobService.TriggerCheckpoint:output_type -> holdfast.v1.TriggerCheckpointResponse
+	106, // 193: holdfast.v1.JobService.GetOperation:output_type -> holdfast.v1.GetOperationResponse
+	108, // 194: holdfast.v1.JobService.ListCheckpoints:output_type -> holdfast.v1.ListCheckpointsResponse
+	110, // 195: holdfast.v1.JobService.DescribeCheckpoint:output_type -> holdfast.v1.DescribeCheckpointResponse
+	119, // 196: holdfast.v1.JobService.Watch:output_type -> holdfast.v1.WatchResponse
+	170, // 197: holdfast.v1.JobService.ListMetrics:output_type -> holdfast.v1.ListMetricsResponse
+	171, // 198: holdfast.v1.JobService.Peek:output_type -> holdfast.v1.PeekResponse
+	172, // 199: holdfast.v1.JobService.ReadLogs:output_type -> holdfast.v1.ReadLogsResponse
+	121, // 200: holdfast.v1.JobService.ResolveSink:output_type -> holdfast.v1.ResolveSinkResponse
+	123, // 201: holdfast.v1.JobService.RedirectSink:output_type -> holdfast.v1.RedirectSinkResponse
+	125, // 202: holdfast.v1.JobService.DiscardOutput:output_type -> holdfast.v1.DiscardOutputResponse
+	127, // 203: holdfast.v1.JobService.ReadOutput:output_type -> holdfast.v1.ReadOutputResponse
+	129, // 204: holdfast.v1.JobService.Rollback:output_type -> holdfast.v1.RollbackResponse
+	131, // 205: holdfast.v1.JobService.Lock:output_type -> holdfast.v1.LockResponse
+	138, // 206: holdfast.v1.JobService.Seek:output_type -> holdfast.v1.SeekResponse
+	134, // 207: holdfast.v1.JobService.Rescale:output_type -> holdfast.v1.RescaleResponse
+	59,  // 208: holdfast.v1.JobService.LendLogins:output_type -> holdfast.v1.LendLoginsResponse
+	141, // 209: holdfast.v1.JobService.ReportProcessExit:output_type -> holdfast.v1.ReportProcessExitResponse
+	180, // [180:210] is the sub-list for method output_type
+	150, // [150:180] is the sub-list for method input_type
+	150, // [150:150] is the sub-list for extension type_name
+	150, // [150:150] is the sub-list for extension extendee
+	0,   // [0:150] is the sub-list for field type_name
 }
 
 func init() { file_holdfast_v1_job_proto_init() }
@@ -13128,15 +13321,15 @@ func file_holdfast_v1_job_proto_init() {
 		(*RestartStrategy_ExponentialDelay)(nil),
 		(*RestartStrategy_FailureRate)(nil),
 	}
-	file_holdfast_v1_job_proto_msgTypes[42].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[47].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[52].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[58].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[60].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[65].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[90].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[100].OneofWrappers = []any{}
-	file_holdfast_v1_job_proto_msgTypes[109].OneofWrappers = []any{
+	file_holdfast_v1_job_proto_msgTypes[45].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[50].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[55].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[61].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[63].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[68].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[93].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[103].OneofWrappers = []any{}
+	file_holdfast_v1_job_proto_msgTypes[112].OneofWrappers = []any{
 		(*SeekTarget_Earliest)(nil),
 		(*SeekTarget_Latest)(nil),
 		(*SeekTarget_TimeMs)(nil),
@@ -13148,7 +13341,7 @@ func file_holdfast_v1_job_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_holdfast_v1_job_proto_rawDesc), len(file_holdfast_v1_job_proto_rawDesc)),
 			NumEnums:      24,
-			NumMessages:   134,
+			NumMessages:   139,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

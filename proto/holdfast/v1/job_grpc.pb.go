@@ -47,6 +47,7 @@ const (
 	JobService_Lock_FullMethodName               = "/holdfast.v1.JobService/Lock"
 	JobService_Seek_FullMethodName               = "/holdfast.v1.JobService/Seek"
 	JobService_Rescale_FullMethodName            = "/holdfast.v1.JobService/Rescale"
+	JobService_LendLogins_FullMethodName         = "/holdfast.v1.JobService/LendLogins"
 	JobService_ReportProcessExit_FullMethodName  = "/holdfast.v1.JobService/ReportProcessExit"
 )
 
@@ -116,6 +117,9 @@ type JobServiceClient interface {
 	Seek(ctx context.Context, in *SeekRequest, opts ...grpc.CallOption) (*SeekResponse, error)
 	// Rescale changes the parallelism of a job that is alive. From cluster version 6 on.
 	Rescale(ctx context.Context, in *RescaleRequest, opts ...grpc.CallOption) (*RescaleResponse, error)
+	// LendLogins gives every node the logins of a job's exactly-once Kafka sinks. The nodes keep them only in memory, so a
+	// running program repeats the call every few seconds. From cluster version 15 on.
+	LendLogins(ctx context.Context, in *LendLoginsRequest, opts ...grpc.CallOption) (*LendLoginsResponse, error)
 	// ReportProcessExit reports that a worker process is gone, so that its subtasks need not wait for a timeout. A
 	// supervisor calls it.
 	ReportProcessExit(ctx context.Context, in *ReportProcessExitRequest, opts ...grpc.CallOption) (*ReportProcessExitResponse, error)
@@ -418,6 +422,16 @@ func (c *jobServiceClient) Rescale(ctx context.Context, in *RescaleRequest, opts
 	return out, nil
 }
 
+func (c *jobServiceClient) LendLogins(ctx context.Context, in *LendLoginsRequest, opts ...grpc.CallOption) (*LendLoginsResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(LendLoginsResponse)
+	err := c.cc.Invoke(ctx, JobService_LendLogins_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *jobServiceClient) ReportProcessExit(ctx context.Context, in *ReportProcessExitRequest, opts ...grpc.CallOption) (*ReportProcessExitResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ReportProcessExitResponse)
@@ -494,6 +508,9 @@ type JobServiceServer interface {
 	Seek(context.Context, *SeekRequest) (*SeekResponse, error)
 	// Rescale changes the parallelism of a job that is alive. From cluster version 6 on.
 	Rescale(context.Context, *RescaleRequest) (*RescaleResponse, error)
+	// LendLogins gives every node the logins of a job's exactly-once Kafka sinks. The nodes keep them only in memory, so a
+	// running program repeats the call every few seconds. From cluster version 15 on.
+	LendLogins(context.Context, *LendLoginsRequest) (*LendLoginsResponse, error)
 	// ReportProcessExit reports that a worker process is gone, so that its subtasks need not wait for a timeout. A
 	// supervisor calls it.
 	ReportProcessExit(context.Context, *ReportProcessExitRequest) (*ReportProcessExitResponse, error)
@@ -590,6 +607,9 @@ func (UnimplementedJobServiceServer) Seek(context.Context, *SeekRequest) (*SeekR
 }
 func (UnimplementedJobServiceServer) Rescale(context.Context, *RescaleRequest) (*RescaleResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Rescale not implemented")
+}
+func (UnimplementedJobServiceServer) LendLogins(context.Context, *LendLoginsRequest) (*LendLoginsResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method LendLogins not implemented")
 }
 func (UnimplementedJobServiceServer) ReportProcessExit(context.Context, *ReportProcessExitRequest) (*ReportProcessExitResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ReportProcessExit not implemented")
@@ -1112,6 +1132,24 @@ func _JobService_Rescale_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _JobService_LendLogins_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(LendLoginsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(JobServiceServer).LendLogins(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: JobService_LendLogins_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(JobServiceServer).LendLogins(ctx, req.(*LendLoginsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _JobService_ReportProcessExit_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ReportProcessExitRequest)
 	if err := dec(in); err != nil {
@@ -1244,6 +1282,10 @@ var JobService_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Rescale",
 			Handler:    _JobService_Rescale_Handler,
+		},
+		{
+			MethodName: "LendLogins",
+			Handler:    _JobService_LendLogins_Handler,
 		},
 		{
 			MethodName: "ReportProcessExit",

@@ -1248,7 +1248,10 @@ type DiscoverSplits struct {
 	Sought *SeekTarget `protobuf:"bytes,6,opt,name=sought,proto3" json:"sought,omitempty"`
 	// The job starts without the earlier state of its name. The consumer group's offsets belong to an earlier job, so the
 	// source starts as if the group had none.
-	WithoutGroup  bool `protobuf:"varint,7,opt,name=without_group,json=withoutGroup,proto3" json:"without_group,omitempty"`
+	WithoutGroup bool `protobuf:"varint,7,opt,name=without_group,json=withoutGroup,proto3" json:"without_group,omitempty"`
+	// Start every split at its end, whatever the source's configuration says. The job continues one that had no
+	// checkpoints, whose positions are unknown.
+	AtEnd         bool `protobuf:"varint,8,opt,name=at_end,json=atEnd,proto3" json:"at_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1328,6 +1331,13 @@ func (x *DiscoverSplits) GetSought() *SeekTarget {
 func (x *DiscoverSplits) GetWithoutGroup() bool {
 	if x != nil {
 		return x.WithoutGroup
+	}
+	return false
+}
+
+func (x *DiscoverSplits) GetAtEnd() bool {
+	if x != nil {
+		return x.AtEnd
 	}
 	return false
 }
@@ -2179,7 +2189,10 @@ type Assign struct {
 	// by uid. It applies until the first Watermark reaches the operator (docs/internals/protocol.md, 15.5).
 	RestoredWatermarksMs map[string]int64 `protobuf:"bytes,82,rep,name=restored_watermarks_ms,json=restoredWatermarksMs,proto3" json:"restored_watermarks_ms,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"zigzag64,2,opt,name=value"`
 	// Set if the holds that nodes run take results by their lanes (docs/internals/timing.md).
-	Lanes         bool `protobuf:"varint,83,opt,name=lanes,proto3" json:"lanes,omitempty"`
+	Lanes bool `protobuf:"varint,83,opt,name=lanes,proto3" json:"lanes,omitempty"`
+	// Start each split that has no start offset at its end, whatever the source's configuration says. The job has no
+	// checkpoints, and its state has survived an earlier attempt.
+	StartsAtEnd   bool `protobuf:"varint,150,opt,name=starts_at_end,json=startsAtEnd,proto3" json:"starts_at_end,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2462,6 +2475,13 @@ func (x *Assign) GetRestoredWatermarksMs() map[string]int64 {
 func (x *Assign) GetLanes() bool {
 	if x != nil {
 		return x.Lanes
+	}
+	return false
+}
+
+func (x *Assign) GetStartsAtEnd() bool {
+	if x != nil {
+		return x.StartsAtEnd
 	}
 	return false
 }
@@ -5747,7 +5767,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\x06limits\x18\a \x01(\v2\x13.holdfast.v1.LimitsR\x06limits\x12\x1c\n" +
 	"\taddresses\x18\b \x03(\tR\taddresses\x12\x18\n" +
 	"\adivides\x18\x14 \x01(\bR\adivides\x12#\n" +
-	"\rtakes_reports\x18P \x01(\bR\ftakesReports\"\xaa\x02\n" +
+	"\rtakes_reports\x18P \x01(\bR\ftakesReports\"\xc1\x02\n" +
 	"\x0eDiscoverSplits\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12'\n" +
 	"\x0fresolve_offsets\x18\x02 \x01(\bR\x0eresolveOffsets\x12(\n" +
@@ -5756,7 +5776,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"request_id\x18\x04 \x01(\x04R\trequestId\x12-\n" +
 	"\x13new_at_first_offset\x18\x05 \x01(\bR\x10newAtFirstOffset\x12/\n" +
 	"\x06sought\x18\x06 \x01(\v2\x17.holdfast.v1.SeekTargetR\x06sought\x12#\n" +
-	"\rwithout_group\x18\a \x01(\bR\fwithoutGroup\"\xff\x01\n" +
+	"\rwithout_group\x18\a \x01(\bR\fwithoutGroup\x12\x15\n" +
+	"\x06at_end\x18\b \x01(\bR\x05atEnd\"\xff\x01\n" +
 	"\vSplitsFound\x12!\n" +
 	"\foperator_uid\x18\x01 \x01(\tR\voperatorUid\x12*\n" +
 	"\x06splits\x18\x02 \x03(\v2\x12.holdfast.v1.SplitR\x06splits\x12(\n" +
@@ -5820,7 +5841,7 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\aidle_ms\x18\x02 \x01(\x04R\x06idleMs\x12)\n" +
 	"\x10backpressured_ms\x18\x03 \x01(\x04R\x0fbackpressuredMs\"+\n" +
 	"\rHeartbeatEcho\x12\x1a\n" +
-	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\x9e\r\n" +
+	"\bsequence\x18\x01 \x01(\x04R\bsequence\"\xc3\r\n" +
 	"\x06Assign\x12#\n" +
 	"\rfencing_token\x18\x01 \x01(\x04R\ffencingToken\x12\x18\n" +
 	"\aattempt\x18\x02 \x01(\x04R\aattempt\x12!\n" +
@@ -5862,7 +5883,8 @@ const file_holdfast_v1_operator_proto_rawDesc = "" +
 	"\vwithdrawals\x18P \x01(\bR\vwithdrawals\x12&\n" +
 	"\x0fmax_state_bytes\x18Q \x01(\x04R\rmaxStateBytes\x12c\n" +
 	"\x16restored_watermarks_ms\x18R \x03(\v2-.holdfast.v1.Assign.RestoredWatermarksMsEntryR\x14restoredWatermarksMs\x12\x14\n" +
-	"\x05lanes\x18S \x01(\bR\x05lanes\x1aG\n" +
+	"\x05lanes\x18S \x01(\bR\x05lanes\x12#\n" +
+	"\rstarts_at_end\x18\x96\x01 \x01(\bR\vstartsAtEnd\x1aG\n" +
 	"\x19RestoredWatermarksMsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x12R\x05value:\x028\x01B\x1a\n" +

@@ -30,8 +30,8 @@ type Client struct {
 	node     string
 	// throttled maps each broker id to the time until which a quota forbids sending to that broker.
 	throttled sync.Map
-	// letterTopics has the names of the topics for dead letters, which the brokers may create.
-	letterTopics sync.Map
+	// `creatable` has the names of the topics that the brokers may create: those for dead letters, and those of [Try].
+	creatable sync.Map
 }
 
 // Option configures a Client.
@@ -56,7 +56,10 @@ func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {
 	c := &Client{settings: defaultSettings(), fenced: func() {}, node: "a node"}
 	resolved = maps.Clone(resolved)
 	maps.DeleteFunc(resolved, ignored)
-	if err := c.settings.table().Parse(resolved); err != nil {
+	if hasLentFile(resolved) {
+		c.settings.ReadFile = func(content string) ([]byte, error) { return []byte(content), nil }
+	}
+	if err := c.settings.lentTable().Parse(resolved); err != nil {
 		return nil, err
 	}
 	for _, o := range opts {

@@ -106,6 +106,9 @@ func (p *target) produce(ctx context.Context, producer *producer, output *publis
 		w.builders = append(w.builders, make([]builder, len(l.nodes)))
 	}
 	err = p.batches(ctx, output, func(b publish.Batch) error {
+		if err := p.checkRetention(ctx, b); err != nil {
+			return err
+		}
 		w.next, w.without = place{b.Unit, b.First}, b.Discarded
 		return w.add(out.ctx, b.OutputBatch)
 	})

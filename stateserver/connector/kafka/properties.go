@@ -49,6 +49,8 @@ func (s *settings) table() kafkaconf.Table {
 		"enable.idempotence": kafkaconf.Only("true", "exactly-once output needs it"),
 		"linger.ms":          kafkaconf.Only("0", "the output of a checkpoint is always sent as a whole"),
 		"partitioner":        kafkaconf.Partitioner(&s.partitioner),
+
+		"enable.ssl.certificate.verification": s.VerificationSetter(),
 	})
 	return t
 }
@@ -116,6 +118,12 @@ func CheckProperties(given map[string]string) (without []string, err error) {
 	for name, instead := range files {
 		delete(t.Setters, name)
 		t.Refused[name] = "it names a file, and nodes do not read a program's files; write the PEM itself, or " + instead + " = ${file:PATH} with a file below their sink.secrets.directory"
+	}
+	all := s.lentTable()
+	for name, value := range given {
+		if set := all.Setters[name]; set != nil && kafkaconf.IsLent(value) {
+			t.Setters[name] = set
+		}
 	}
 	return without, t.Check(given)
 }

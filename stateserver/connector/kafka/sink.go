@@ -30,13 +30,13 @@ func (*Sink) Check(spec connector.Spec, _ *connector.Env) ([]connector.Place, er
 }
 
 // Open implements [connector.Sink].
-func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Spec, env *connector.Env) (publish.Target, error) {
+func (s *Sink) Open(ctx context.Context, a connector.Assignment, spec connector.Spec, env *connector.Env) (publish.Target, error) {
 	format, err := formatOf(spec)
 	if err != nil {
 		return nil, err
 	}
 	_, own := messageformat.Split(spec.Properties)
-	properties, err := env.Secrets.Resolve(own)
+	properties, err := Resolve(ctx, env, a.JobName, own)
 	if err != nil {
 		return nil, err
 	}
@@ -47,7 +47,7 @@ func (s *Sink) Open(_ context.Context, a connector.Assignment, spec connector.Sp
 		return nil, err
 	}
 	if strings.HasSuffix(a.OperatorUID, "-dead-letters") {
-		client.letterTopics.Store(spec.Topics[0], true)
+		client.creatable.Store(spec.Topics[0], true)
 	}
 	t := client.target(a.SinkID, spec.Topics, a.Log, release)
 	if format != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 	"github.com/holdfast-io/holdfast/internal/require"
 	"github.com/holdfast-io/holdfast/stateserver/connector"
 	"github.com/holdfast-io/holdfast/stateserver/connector/kafka"
@@ -19,7 +20,7 @@ import (
 // fake returns a Kafka in this process, of three brokers.
 func fake(t testing.TB, opts ...kfake.Opt) (publishtest.Rig, *kfake.Cluster) {
 	t.Helper()
-	c, err := kfake.NewCluster(append([]kfake.Opt{kfake.NumBrokers(3)}, opts...)...)
+	c, err := fakekafka.New(append([]kfake.Opt{kfake.NumBrokers(3)}, opts...)...)
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
 	servers := strings.Join(c.ListenAddrs(), ",")

@@ -33,6 +33,8 @@ type target struct {
 	producer *producer
 	// The field `refused` says why the last transaction with records failed, if a topic refused one of the records.
 	refused *refusedError
+	// `retentions` caches the retention of the topics that have got old records.
+	retentions map[string]retention
 	// `rows` is nil unless the sink has a format.
 	rows *rowEncoder
 }
@@ -45,7 +47,7 @@ func (c *Client) Target(id string, topics []string, log *slog.Logger, release fu
 
 func (c *Client) target(id string, topics []string, log *slog.Logger, release func()) *target {
 	return &target{
-		coordinators: coordinators{c: c, id: id}, topics: topics, log: log, release: release,
+		coordinators: coordinators{c: c, id: id}, topics: topics, log: log, release: release, retentions: map[string]retention{},
 		limit: c.settings.maxRequest - requestRoom, together: mostTogether, timeout: timeout{now: c.settings.transactionTimeout},
 	}
 }

@@ -62,8 +62,8 @@ func (c *Client) leadersOf(ctx context.Context, topics []string) ([]leaders, err
 	req.IncludeTopicAuthorizedOperations = true
 	req.AllowAutoTopicCreation = true
 	for _, name := range topics {
-		_, takesLetters := c.letterTopics.Load(name)
-		req.AllowAutoTopicCreation = req.AllowAutoTopicCreation && takesLetters
+		_, mayCreate := c.creatable.Load(name)
+		req.AllowAutoTopicCreation = req.AllowAutoTopicCreation && mayCreate
 		t := kmsg.NewMetadataRequestTopic()
 		t.Topic = kmsg.StringPtr(name)
 		req.Topics = append(req.Topics, t)

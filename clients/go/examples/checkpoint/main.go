@@ -58,6 +58,8 @@ func run(ctx context.Context, args []string) error {
 
 	if f.checkpointEnable {
 		env.EnableCheckpointing(f.checkpointInterval, f.checkpointMode)
+	} else if f.autoOffsetReset != "latest" { // only latest without commits leaves checkpoints off
+		env.DisableCheckpointing()
 	}
 	if f.parallelism > 0 {
 		env.SetParallelism(f.parallelism)

@@ -33,7 +33,6 @@ func main() {
 	in, out := flag.String("topic", "payments", "topic to read"), flag.String("output-topic", "scores", "topic to write to")
 	flag.Parse()
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 
 	source := kafka.NewSource(*in, kafka.Properties{"bootstrap.servers": *servers})
 	payments := holdfast.FromSource(env, "payments", source, holdfast.JSON[Payment])

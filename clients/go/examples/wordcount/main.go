@@ -17,7 +17,6 @@ import (
 
 func main() {
 	env := holdfast.GetExecutionEnvironment()
-	env.EnableExactlyOnce()
 	build(env, os.Args[1:]).Print()
 	if err := env.Execute(context.Background(), "wordcount"); err != nil {
 		log.Print(err)

@@ -84,9 +84,9 @@ func (s rowSource) AsTable() source.Source {
 	return s
 }
 
-// ForExactlyOnce returns the source with the defaults of an exactly-once job, and keeps the format.
-func (s rowSource) ForExactlyOnce() source.Source {
-	s.Source = s.Source.ForExactlyOnce().(*kafka.Source)
+// ForCheckpoints returns the source with the defaults of a job with checkpoints, and keeps the format.
+func (s rowSource) ForCheckpoints() source.Source {
+	s.Source = s.Source.ForCheckpoints().(*kafka.Source)
 	return s
 }
 

@@ -18,7 +18,7 @@ def daily(customer: str, window: hf.TimeWindow, total: Decimal) -> dict:
     return {"day": window.start_time.date(), "customer": customer, "total": total}
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 orders = env.from_source(hf.FileSource("orders.csv", hf.Csv(), event_time="at"), Order)
 orders.key_by(lambda order: order.customer).process(daily).sink_to(hf.FileSink("totals", hf.Csv()))
 env.execute("totals")

@@ -25,7 +25,7 @@ def store(batch: hf.Committed[dict[str, str]]) -> None:
 
 
 if __name__ == "__main__":
-    env = hf.StreamExecutionEnvironment().enable_exactly_once()
+    env = hf.StreamExecutionEnvironment()
     orders = env.from_source(hf.FileSource("orders.csv", hf.Csv("customer STRING NOT NULL, amount DECIMAL(12,2) NOT NULL")))
     orders.sink_committed(store)
     env.execute("orders-to-mysql")

@@ -41,7 +41,7 @@ def per_minute(customer: int, window: hf.TimeWindow, revenue: Decimal, orders: i
     return {"customer_id": customer, "minute": window.start_time, "revenue": revenue, "orders": orders}
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once().enable_strict_time()
+env = hf.StreamExecutionEnvironment().enable_strict_time()
 kafka = {"bootstrap.servers": environ["KAFKA"]}
 avro = hf.KafkaSource(environ["ORDERS"], kafka, format=hf.Registry(environ["REGISTRY"]), event_time="at")
 orders = env.from_source(avro, Order, uid="orders")

@@ -881,7 +881,7 @@ class StateBackend(_message.Message):
     def __init__(self, name: _Optional[str] = ..., memory_max_size: _Optional[int] = ..., options: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class SubmitRequest(_message.Message):
-    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental", "takes_defaults", "needs_empty_targets")
+    __slots__ = ("spec", "submission_id", "restore", "takes_partitioner", "release", "replaces_generation", "fresh", "dropped_states", "stands_by", "own_parallelism", "default_incremental", "takes_defaults", "needs_empty_targets", "default_sinks", "logins")
     SPEC_FIELD_NUMBER: _ClassVar[int]
     SUBMISSION_ID_FIELD_NUMBER: _ClassVar[int]
     RESTORE_FIELD_NUMBER: _ClassVar[int]
@@ -895,6 +895,8 @@ class SubmitRequest(_message.Message):
     DEFAULT_INCREMENTAL_FIELD_NUMBER: _ClassVar[int]
     TAKES_DEFAULTS_FIELD_NUMBER: _ClassVar[int]
     NEEDS_EMPTY_TARGETS_FIELD_NUMBER: _ClassVar[int]
+    DEFAULT_SINKS_FIELD_NUMBER: _ClassVar[int]
+    LOGINS_FIELD_NUMBER: _ClassVar[int]
     spec: JobSpec
     submission_id: str
     restore: RestoreFrom
@@ -908,7 +910,43 @@ class SubmitRequest(_message.Message):
     default_incremental: bool
     takes_defaults: bool
     needs_empty_targets: bool
-    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ..., needs_empty_targets: _Optional[bool] = ...) -> None: ...
+    default_sinks: _containers.RepeatedScalarFieldContainer[str]
+    logins: _containers.RepeatedCompositeFieldContainer[Login]
+    def __init__(self, spec: _Optional[_Union[JobSpec, _Mapping]] = ..., submission_id: _Optional[str] = ..., restore: _Optional[_Union[RestoreFrom, _Mapping]] = ..., takes_partitioner: _Optional[bool] = ..., release: _Optional[str] = ..., replaces_generation: _Optional[int] = ..., fresh: _Optional[bool] = ..., dropped_states: _Optional[_Iterable[str]] = ..., stands_by: _Optional[bool] = ..., own_parallelism: _Optional[_Iterable[str]] = ..., default_incremental: _Optional[bool] = ..., takes_defaults: _Optional[bool] = ..., needs_empty_targets: _Optional[bool] = ..., default_sinks: _Optional[_Iterable[str]] = ..., logins: _Optional[_Iterable[_Union[Login, _Mapping]]] = ...) -> None: ...
+
+class Login(_message.Message):
+    __slots__ = ("properties", "secrets")
+    class PropertiesEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    class SecretsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: bytes
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[bytes] = ...) -> None: ...
+    PROPERTIES_FIELD_NUMBER: _ClassVar[int]
+    SECRETS_FIELD_NUMBER: _ClassVar[int]
+    properties: _containers.ScalarMap[str, str]
+    secrets: _containers.ScalarMap[str, bytes]
+    def __init__(self, properties: _Optional[_Mapping[str, str]] = ..., secrets: _Optional[_Mapping[str, bytes]] = ...) -> None: ...
+
+class LendLoginsRequest(_message.Message):
+    __slots__ = ("job", "logins")
+    JOB_FIELD_NUMBER: _ClassVar[int]
+    LOGINS_FIELD_NUMBER: _ClassVar[int]
+    job: str
+    logins: _containers.RepeatedCompositeFieldContainer[Login]
+    def __init__(self, job: _Optional[str] = ..., logins: _Optional[_Iterable[_Union[Login, _Mapping]]] = ...) -> None: ...
+
+class LendLoginsResponse(_message.Message):
+    __slots__ = ()
+    def __init__(self) -> None: ...
 
 class RestoreFrom(_message.Message):
     __slots__ = ("path", "allow_non_restored_state", "claim_mode", "output_mode", "job", "checkpoint_id")

@@ -196,7 +196,7 @@ class Welcome(_message.Message):
     def __init__(self, session_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., node_id: _Optional[str] = ..., server_version: _Optional[str] = ..., heartbeat_interval_ms: _Optional[int] = ..., session_timeout_ms: _Optional[int] = ..., limits: _Optional[_Union[_cluster_pb2.Limits, _Mapping]] = ..., addresses: _Optional[_Iterable[str]] = ..., divides: _Optional[bool] = ..., takes_reports: _Optional[bool] = ...) -> None: ...
 
 class DiscoverSplits(_message.Message):
-    __slots__ = ("operator_uid", "resolve_offsets", "known", "request_id", "new_at_first_offset", "sought", "without_group")
+    __slots__ = ("operator_uid", "resolve_offsets", "known", "request_id", "new_at_first_offset", "sought", "without_group", "at_end")
     OPERATOR_UID_FIELD_NUMBER: _ClassVar[int]
     RESOLVE_OFFSETS_FIELD_NUMBER: _ClassVar[int]
     KNOWN_FIELD_NUMBER: _ClassVar[int]
@@ -204,6 +204,7 @@ class DiscoverSplits(_message.Message):
     NEW_AT_FIRST_OFFSET_FIELD_NUMBER: _ClassVar[int]
     SOUGHT_FIELD_NUMBER: _ClassVar[int]
     WITHOUT_GROUP_FIELD_NUMBER: _ClassVar[int]
+    AT_END_FIELD_NUMBER: _ClassVar[int]
     operator_uid: str
     resolve_offsets: bool
     known: _containers.RepeatedCompositeFieldContainer[Split]
@@ -211,7 +212,8 @@ class DiscoverSplits(_message.Message):
     new_at_first_offset: bool
     sought: _job_pb2.SeekTarget
     without_group: bool
-    def __init__(self, operator_uid: _Optional[str] = ..., resolve_offsets: _Optional[bool] = ..., known: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., request_id: _Optional[int] = ..., new_at_first_offset: _Optional[bool] = ..., sought: _Optional[_Union[_job_pb2.SeekTarget, _Mapping]] = ..., without_group: _Optional[bool] = ...) -> None: ...
+    at_end: bool
+    def __init__(self, operator_uid: _Optional[str] = ..., resolve_offsets: _Optional[bool] = ..., known: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., request_id: _Optional[int] = ..., new_at_first_offset: _Optional[bool] = ..., sought: _Optional[_Union[_job_pb2.SeekTarget, _Mapping]] = ..., without_group: _Optional[bool] = ..., at_end: _Optional[bool] = ...) -> None: ...
 
 class SplitsFound(_message.Message):
     __slots__ = ("operator_uid", "splits", "error", "request_id", "sought", "created_topics")
@@ -346,7 +348,7 @@ class HeartbeatEcho(_message.Message):
     def __init__(self, sequence: _Optional[int] = ...) -> None: ...
 
 class Assign(_message.Message):
-    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows", "reads_in_order", "readings", "withdrawals", "max_state_bytes", "restored_watermarks_ms", "lanes")
+    __slots__ = ("fencing_token", "attempt", "operator_uid", "subtask_index", "parallelism", "max_parallelism", "key_group_start", "key_group_end", "splits", "state_ids", "restored_checkpoint_id", "latest_completed_id", "checkpoints_enabled", "co_partitioned", "operator_state_messages", "sinks", "accept_gap", "partitioning_accepted", "report_records", "failed_records", "inputs", "outputs", "pieced_value_bytes", "event_time", "key_types", "data_time", "strict_time", "loads_table", "max_out_of_orderness_ms", "closed_windows", "reads_in_order", "readings", "withdrawals", "max_state_bytes", "restored_watermarks_ms", "lanes", "starts_at_end")
     class RestoredWatermarksMsEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -390,6 +392,7 @@ class Assign(_message.Message):
     MAX_STATE_BYTES_FIELD_NUMBER: _ClassVar[int]
     RESTORED_WATERMARKS_MS_FIELD_NUMBER: _ClassVar[int]
     LANES_FIELD_NUMBER: _ClassVar[int]
+    STARTS_AT_END_FIELD_NUMBER: _ClassVar[int]
     fencing_token: int
     attempt: int
     operator_uid: str
@@ -426,7 +429,8 @@ class Assign(_message.Message):
     max_state_bytes: int
     restored_watermarks_ms: _containers.ScalarMap[str, int]
     lanes: bool
-    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ..., restored_watermarks_ms: _Optional[_Mapping[str, int]] = ..., lanes: _Optional[bool] = ...) -> None: ...
+    starts_at_end: bool
+    def __init__(self, fencing_token: _Optional[int] = ..., attempt: _Optional[int] = ..., operator_uid: _Optional[str] = ..., subtask_index: _Optional[int] = ..., parallelism: _Optional[int] = ..., max_parallelism: _Optional[int] = ..., key_group_start: _Optional[int] = ..., key_group_end: _Optional[int] = ..., splits: _Optional[_Iterable[_Union[Split, _Mapping]]] = ..., state_ids: _Optional[_Iterable[_Union[StateId, _Mapping]]] = ..., restored_checkpoint_id: _Optional[int] = ..., latest_completed_id: _Optional[int] = ..., checkpoints_enabled: _Optional[bool] = ..., co_partitioned: _Optional[bool] = ..., operator_state_messages: _Optional[int] = ..., sinks: _Optional[_Iterable[_Union[SinkId, _Mapping]]] = ..., accept_gap: _Optional[bool] = ..., partitioning_accepted: _Optional[bool] = ..., report_records: _Optional[bool] = ..., failed_records: _Optional[_Iterable[_Union[RecordPlace, _Mapping]]] = ..., inputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., outputs: _Optional[_Iterable[_Union[EdgeId, _Mapping]]] = ..., pieced_value_bytes: _Optional[int] = ..., event_time: _Optional[bool] = ..., key_types: _Optional[_Iterable[_Union[_job_pb2.KeyType, _Mapping]]] = ..., data_time: _Optional[bool] = ..., strict_time: _Optional[bool] = ..., loads_table: _Optional[bool] = ..., max_out_of_orderness_ms: _Optional[int] = ..., closed_windows: _Optional[_Iterable[_Union[ClosedWindows, _Mapping]]] = ..., reads_in_order: _Optional[bool] = ..., readings: _Optional[_Iterable[_Union[_job_pb2.Reading, _Mapping]]] = ..., withdrawals: _Optional[bool] = ..., max_state_bytes: _Optional[int] = ..., restored_watermarks_ms: _Optional[_Mapping[str, int]] = ..., lanes: _Optional[bool] = ..., starts_at_end: _Optional[bool] = ...) -> None: ...
 
 class ClosedWindows(_message.Message):
     __slots__ = ("operator_uid", "through_ms", "ended_through_ms", "unstamped_through_ms", "jumped_to_ms", "own_watermark_ms")

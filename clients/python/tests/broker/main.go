@@ -33,6 +33,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/holdfast-io/holdfast/internal/fakekafka"
 )
 
 // broker is the cluster and what it was told.
@@ -55,7 +57,7 @@ func main() {
 	if *data != "" {
 		options = append(options, kfake.DataDir(*data))
 	}
-	c, err := kfake.NewCluster(options...)
+	c, err := fakekafka.New(options...)
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -119,6 +119,8 @@ func (c *counting) environment(log *slog.Logger) *holdfast.StreamExecutionEnviro
 	if c.interval > 0 {
 		env.EnableCheckpointing(c.interval)
 		env.EnableIncrementalCheckpoints(true)
+	} else {
+		env.DisableCheckpointing()
 	}
 	if c.backend == "memory" {
 		env.SetStateBackend(holdfast.MemoryStateBackend{MaxSize: 1 << 30})

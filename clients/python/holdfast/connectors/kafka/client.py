@@ -338,8 +338,10 @@ class Client:
             if split.topic in known_topics:
                 self._start(split, Offset(0, -1))
 
-    def set_starts(self, splits: list[pb.Split], at_first: bool = False, wanted: KafkaOffsetsInitializer | None = None) -> None:
-        """Sets the start offsets of splits, either to the offsets in `wanted` or to the first offsets of the splits."""
+    def set_starts(
+        self, splits: list[pb.Split], at_first: bool = False, wanted: KafkaOffsetsInitializer | None = None, at_end: bool = False
+    ) -> None:
+        """Sets the start offsets of splits to the offsets in `wanted`, to the first offsets of the splits, or to their ends."""
         if not splits:
             return
         seeks = wanted is not None
@@ -347,6 +349,8 @@ class Client:
         wanted = wanted or KafkaOffsetsInitializer.committed_offsets(self.source.reset)
         if at_first:
             wanted = KafkaOffsetsInitializer.earliest()
+        elif at_end:
+            wanted = KafkaOffsetsInitializer.latest()
         asked, firsts = self._asked(splits, wanted), self.offsets(splits, OffsetSpec.earliest())
         if asked and wanted.mode == "group-offsets":
             self.log.info("source %s begins where its group %s has committed", self.uid, self.source.properties["group.id"])
@@ -364,14 +368,20 @@ class Client:
                 raise Failure(f"{split.topic}[{split.partition}] has no committed offset in range, and auto.offset.reset is none")
             first = wanted.mode in ("earliest-offset", "specific-offsets") or wanted.reset == "earliest"
             self._start(split, asked[name] if there else firsts[name] if first else lasts[name])
-            if wanted.mode == "group-offsets" and not there and not first:
+            if at_end or (wanted.mode == "group-offsets" and not there and not first):
                 skipped[split.topic] += lasts[name].at - low
             elif not seeks:
                 passed[split.topic] += split.start_offset - low
         for topic, count in (+passed).items():
             self.log.info("source %s skips %d existing records of %s, which precede its starting offsets", self.uid, count, topic)
         for topic, count in skipped.items():
-            if count:
+            if count and at_end:
+                self.log.warning(
+                    "source %s continues at the end of %s, because the job has run without checkpoints: of the %d records "
+                    "before that end, those that it had not read are lost (`holdfast run --fresh` reads them all, without the "
+                    "state)", self.uid, topic, count,
+                )
+            elif count:
                 self.log.warning(
                     "source %s starts at the end of %s: %d records before it are not read "
                     "(auto.offset.reset=earliest reads them)", self.uid, topic, count,

@@ -14,15 +14,15 @@ from holdfast._proto import job_pb2 as job
 from holdfast.connectors.connectorsink import SerializedRow
 from holdfast.connectors.formats import Format, format_properties
 from holdfast.engine.rowcodec.rowvalues import to_json
-from holdfast.engine.transport.sinks import HostOutput, Output, ProducerRecord, record_of
+from holdfast.engine.transport.sinks import HostOutput, Output, ProducerRecord, TimedOutput, record_of, timed
 from holdfast.errors import JobProgramError
 
+from .lending import Lending
 from .outage import Outage
-from .properties import accepted, check, texts, understood
+from .properties import accepted, check, has_no_effect, texts, understood
 from .writer import Writer
 
 SHOWN = ("bootstrap.servers", "compression.type", "partitioner")
-SECRETS = ("password", "secret", "key.pem", "keystore.key", "token", "oauthbearer.config", "jaas.config")
 ACKS = ("acks", "request.required.acks")
 FORMER_PARTITIONER = "consistent_random"  # for jobs whose nodes did not record a partitioner
 
@@ -45,16 +45,16 @@ class KafkaSink:
     """Writes to a topic, or to the one that a ProducerRecord names.
 
     `properties` are those of librdkafka's producer; `oauth_cb` may be a function that returns a token for OAUTHBEARER. With
-    EXACTLY_ONCE, the properties configure the producer on the nodes, use Kafka's names, and are stored in the job's
-    specification. So write passwords as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}. `topics` then declares the other topics that
-    records may name.
+    EXACTLY_ONCE, the properties configure the producer on the nodes. The program lends them its passwords, tokens and credential
+    files, which are never stored. A property may also name a secret of the nodes, as ${env:HOLDFAST_SECRET_NAME} or ${file:PATH}.
+    `topics` then declares the other topics that records may name.
 
     The key of a record decides its partition as with Kafka's own producer (partitioner=murmur2_random). A job that has already
     written with another partitioner keeps that partitioner until `partitioner` is set.
 
     With a `format`, such as Registry(url), values are dataclasses or dicts, or pairs of a key and such a row, and the nodes
-    encode the values. The guarantee is then EXACTLY_ONCE. Without a format, the default guarantee is NONE, and EXACTLY_ONCE in
-    an exactly-once job."""
+    encode the values. The guarantee is then EXACTLY_ONCE. Without a format, the default guarantee is the job's: EXACTLY_ONCE,
+    unless its checkpoints are off or at-least-once."""
 
     def __init__(
         self, topic: str, properties: Mapping[str, Any], guarantee: DeliveryGuarantee | None = None,
@@ -63,25 +63,35 @@ class KafkaSink:
         if format is not None:
             properties = {**properties, **format_properties(format)}
         self.has_format = self.needs_checkpoints = "format" in properties
-        self._chosen, self._given = guarantee is not None, dict(properties)
+        self.follows_job, self._given = guarantee is None and not self.has_format, dict(properties)
         guarantee = guarantee or (DeliveryGuarantee.EXACTLY_ONCE if self.has_format else DeliveryGuarantee.NONE)
         if self.has_format and guarantee is not DeliveryGuarantee.EXACTLY_ONCE:
             raise JobProgramError(
                 f"a Kafka sink with a format needs EXACTLY_ONCE, because the nodes encode its rows; with {guarantee.name}, call "
                 "the serializers of confluent_kafka.schema_registry in the serializer of sink_to"
             )
-        self._topics, self._guarantee = [topic, *topics], guarantee
-        self._properties = texts(properties, rename=guarantee is not DeliveryGuarantee.EXACTLY_ONCE)
+        self._topics = [topic, *topics]
+        self._take(guarantee)
         self.managed = False  # the topics exist only for this job, and are deleted with the job's state
         self._partitioners: dict[str, str] = {}  # keyed by the uid of each operator that writes here
 
-    def for_exactly_once(self) -> KafkaSink:
-        """Returns the sink with EXACTLY_ONCE as its default guarantee, for an exactly-once job."""
-        if self._chosen:
+    def _take(self, guarantee: DeliveryGuarantee) -> None:
+        published = guarantee is DeliveryGuarantee.EXACTLY_ONCE
+        given = {name: value for name, value in self._given.items() if not (published and self.follows_job and _is_local(name))}
+        self._guarantee, self._properties = guarantee, texts(given, rename=not published)
+        self._lending = Lending(self._topics[0], self._properties)
+
+    def for_job(self, guarantee: DeliveryGuarantee) -> KafkaSink:
+        """Returns the sink with the guarantee of its job, unless the program has chosen one."""
+        if not self.follows_job:
             return self
         sink = copy.copy(self)
-        sink._guarantee, sink._properties = DeliveryGuarantee.EXACTLY_ONCE, texts(self._given, rename=False)
+        sink._take(guarantee)
         return sink
+
+    def login(self) -> job.Login:
+        """Returns the current secrets of an exactly-once sink, for the nodes."""
+        return job.Login(properties=self._lending.stored(), secrets=self._lending.secrets())
 
     def spec(self) -> job.SinkSpec:
         """Returns the sink's part of the job's specification."""
@@ -91,7 +101,7 @@ class KafkaSink:
         if "transactional.id" in properties:
             raise JobProgramError("transactional.id cannot be set; EXACTLY_ONCE uses its own transactions")
         if self._guarantee is DeliveryGuarantee.EXACTLY_ONCE:
-            self._check_published()
+            properties = self._lending.stored()  # only the nodes know which names they accept
         else:
             self._check_written()
             properties = {name: properties[name] for name in SHOWN if name in properties}
@@ -99,24 +109,6 @@ class KafkaSink:
             connector="kafka", topics=self._topics, delivery_guarantee=self._guarantee.value, properties=properties,
             managed=self.managed,
         )
-
-    def _check_published(self) -> None:
-        """Checks the properties of an exactly-once sink. The nodes validate the property names, because only the nodes know which
-        names are accepted.
-        """
-        for name, value in self._properties.items():
-            if callable(value):
-                raise JobProgramError(f"{name} is a function, but the nodes write an EXACTLY_ONCE sink, and they cannot call it")
-            secret = any(part in name for part in SECRETS) and not name.endswith(".url")
-            if not (secret or "keytab" in name) or not value or "${env:" in value or "${file:" in value:
-                continue
-            problem = (
-                f"{name} would be in the replicated log in plain text; refer to a secret of the nodes instead: "
-                "${env:HOLDFAST_SECRET_NAME} or ${file:PATH}"
-            )
-            if secret:
-                raise JobProgramError(problem)
-            log.warning(problem)  # released programs may pass a keytab as text
 
     def _check_written(self) -> None:
         what = f"the Kafka sink of {self._topics[0]}"
@@ -166,11 +158,16 @@ class KafkaSink:
 
         return serialize
 
-    def output(self, uid: str, serializer: Callable[[Any], Any]) -> Output:
-        """Returns the output that receives the values of one attempt."""
+    def output(self, uid: str, serializer: Callable[[Any], Any], time_: Callable[[], int | None] | None = None) -> Output:
+        """Returns the output that receives the values of one attempt. `time_` returns the timestamp of the current value."""
         if self._guarantee is DeliveryGuarantee.EXACTLY_ONCE:
-            return HostOutput(uid, self._topics, serializer)
+            return TimedOutput(uid, self._topics, serializer, time_) if time_ else HostOutput(uid, self._topics, serializer)
         outage = Outage(f"{self._topics[0]} on {self._properties['bootstrap.servers']}")
         config = {"partitioner": self._partitioners.get(uid, FORMER_PARTITIONER)} | self._config(outage)
         waits = self._guarantee is DeliveryGuarantee.AT_LEAST_ONCE
-        return Writer(uid, config, outage, self._topics[0], waits, serializer)
+        return Writer(uid, config, outage, self._topics[0], waits, timed(serializer, time_) if time_ else serializer)
+
+
+def _is_local(name: str) -> bool:
+    """Reports whether a property concerns only a producer in the program."""
+    return has_no_effect(name) or name in ("error_cb", "stats_cb", "throttle_cb")

@@ -41,11 +41,14 @@ OWNED = {
 class KafkaSource:
     """Reads one or more topics. With `topic_pattern`, reads all topics whose whole name matches that regular expression.
 
-    `properties` are librdkafka properties, for example bootstrap.servers, group.id and auto.offset.reset (latest by default);
+    `properties` are librdkafka properties, for example bootstrap.servers, group.id and auto.offset.reset;
     isolation.level is read_committed by default. `oauth_cb` may be a function that returns a token for OAUTHBEARER. A job without
     a checkpoint starts at `starting_offsets`, which default to the committed offsets of the group or, if there are none, to what
-    auto.offset.reset says. In an exactly-once job, auto.offset.reset is earliest by default. The table of a join starts at the
-    earliest offsets. `bounded` gives the offsets at which the source ends, and the job is then FINISHED.
+    auto.offset.reset says. That is earliest by default, and latest in a job without checkpoints. The table of a join starts at
+    the earliest offsets. `bounded` gives the offsets at which the source ends, and the job is then FINISHED.
+
+    auto.offset.reset=latest together with enable.auto.commit=false chooses Flink's rules: the job then has no checkpoints unless
+    the program enables them.
 
     With `on_nodes`, the nodes read the source and pass the records to the program, which then needs no access to Kafka. The nodes
     then use the properties, as for an exactly-once sink, so the properties cannot name files but may refer to secrets. Such a
@@ -94,8 +97,14 @@ class KafkaSource:
         table.default_offsets = KafkaOffsetsInitializer.earliest()
         return table
 
-    def for_exactly_once(self) -> KafkaSource:
-        """Returns the source with earliest as the default of auto.offset.reset, for an exactly-once job."""
+    @property
+    def forgets_positions(self) -> bool:
+        """Whether the properties ask to start at the end and to commit nothing, which chooses Flink's rules."""
+        at_end = self._told_reset and RESET.get(self.properties["auto.offset.reset"]) == "latest"
+        return at_end and self.properties.get("enable.auto.commit") == "false"
+
+    def for_checkpoints(self) -> KafkaSource:
+        """Returns the source with earliest as the default of auto.offset.reset, for a job with checkpoints."""
         if self._told_reset or self.starting_offsets is not None:
             return self
         source = copy.copy(self)
@@ -182,7 +191,7 @@ class KafkaSource:
             if ask.new_at_first_offset:
                 client.start_new(new, {split.topic for split in ask.known})
             else:
-                client.set_starts(splits)
+                client.set_starts(splits, at_end=ask.at_end)
         return splits
 
     def created_topics(self) -> list[pb.CreatedTopic]:
@@ -191,6 +200,13 @@ class KafkaSource:
 
     def set_created_topics(self, ids: Collection[bytes]) -> None:
         """Sets the ids of the topics whose records may be deleted. A plain source deletes none."""
+
+    def start_at_end(self, uid: str, splits: list[pb.Split], stopped: threading.Event) -> None:
+        """Starts the splits that have no start offset at their ends, because the job's state has survived their positions."""
+        if new := [split for split in splits if not split.HasField("start_offset")]:
+            with closing(Client(self, stopped, uid)) as client:
+                client.look_at({split.topic for split in new})
+                client.set_starts(new, at_end=True)
 
     def open(
         self, uid: str, splits: list[pb.Split], checkpoints: bool, stopped: threading.Event, accept_gap: bool = False

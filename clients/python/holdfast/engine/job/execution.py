@@ -48,6 +48,7 @@ from holdfast.version import __version__
 from .bounded import await_output
 from .jobreport import DESCRIBE, JobReport
 from .latch import Latch
+from .lender import Lender, logins_of
 from .signals import Signals
 
 SUBMIT = "/holdfast.v1.JobService/Submit"
@@ -109,6 +110,7 @@ class Execution:
         self.hint: Callable[[str], str] = lambda uid: ""  # called with the uid of an operator that a new version lacks
         self.on_nodes = SourcePlan()
         self.committed: list[CommittedSink] = []
+        self.lenders: list[Callable[[], job.Login]] = []
         self._readiness, self._log_lines = Readiness(), LogLines()
         self._submitted_release = ""
         self._process = os.environ.get("HOLDFAST_PROCESS_ID") or uuid.uuid4().hex
@@ -156,6 +158,8 @@ class Execution:
 
     def _run_generation(self, request: job.SubmitRequest, accept: Callable[[job.JobSpec], None]) -> bool:
         """Runs one generation of the job. Returns True if another release has taken the job over."""
+        del request.logins[:]
+        request.logins.extend(logins_of(self.lenders))
         answer = self._submit(request)
         accept(answer.spec)
         self.job_id = answer.job_id
@@ -167,7 +171,9 @@ class Execution:
         sources = self.on_nodes.proto(answer, self._process) if self.on_nodes.steps else None
         streams = answer.streams if sources is None else max(answer.streams - sources.submitted.slots, 1)
         deliveries = [Delivery(self._nodes, request.spec.name, sink, self._process) for sink in self.committed]
+        lender = Lender(self._nodes, request, self.lenders)
         try:
+            lender.start()
             for delivery in deliveries:
                 delivery.start()
             self._run_slots(answer.job_id, request.spec, self._slots or streams or self._parallelism, sources=sources)
@@ -177,6 +183,7 @@ class Execution:
                 raise
             return True
         finally:
+            lender.stop()
             for delivery in deliveries:
                 delivery.stop()
         return False

@@ -136,7 +136,7 @@ def _topic_beside(source: KafkaSource, topic: str, guarantee: DeliveryGuarantee)
     if guarantee is not DeliveryGuarantee.EXACTLY_ONCE:
         return KafkaSink(topic, properties, guarantee)
     properties.pop("client.rack", None)  # only consumers have it
-    sink = KafkaSink(topic, properties | {"message.max.bytes": LETTER_BYTES}, guarantee)
+    sink = KafkaSink(topic, properties | {"message.max.bytes": LETTER_BYTES}).for_job(guarantee)
     try:
         sink.spec()
     except JobProgramError as error:

@@ -52,6 +52,8 @@ class Poller(threading.Thread):
     def run(self) -> None:
         reader = None
         try:
+            if self._assign.starts_at_end and (start_at_end := getattr(self._source, "start_at_end", None)):
+                start_at_end(self._assign.operator_uid, self._splits, self._stopped)
             reader = self._source.open(
                 self._assign.operator_uid, self._splits, self._assign.checkpoints_enabled, self._stopped, self._assign.accept_gap
             )

@@ -54,6 +54,9 @@ class ThroughSink:
             )
         return self._sink().spec()
 
+    def login(self) -> job.Login:
+        return self._sink().login()
+
     def output(self, uid: str, serialize: Callable[[Any], Any]) -> Output:
         return self._sink().output(uid, serialize)
 

@@ -28,7 +28,7 @@ RECORD_BYTES = 48  # the maximum overhead of a record in a message
 @dataclasses.dataclass(slots=True)
 class ProducerRecord:
     """One output record. By default, the record goes to the sink's topic, the key determines the partition, and the timestamp is
-    the time of writing. `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is
+    that of the input. `timestamp` is in ms since 1970. A time before 1970, or more than 50 minutes ahead of the clock, is
     replaced by the current time. A `key` or `value` of None is null."""
 
     value: bytes | str | None
@@ -371,7 +371,10 @@ class HostOutput(Output):
         """Checks a record, and returns its size excluding the key and the value. That size is at least 1."""
         complete(record)
         if record.topic and record.topic not in self._topics:
-            raise JobProgramError(f"sink {self._uid!r}: declare the topic {record.topic!r}, as KafkaSink(..., topics=[...])")
+            raise JobProgramError(
+                f"sink {self._uid!r}: declare the topic {record.topic!r}, as KafkaSink(..., topics=[...]). If the topics are not "
+                "known in advance, give the sink the guarantee AT_LEAST_ONCE, which may repeat records"
+            )
         return 1 + sum(24 + 4 * len(name) + len(cell or b"") for name, cell in record.headers)
 
     def send(self) -> None:
@@ -416,3 +419,26 @@ class HostOutput(Output):
             if record.headers:
                 batch.headers.add(record=i, headers=[pb.OutputHeader(key=name, value=cell) for name, cell in record.headers])
         return batch
+
+
+class TimedOutput(HostOutput):
+    """Gives each record the timestamp of its value, like `timed`, but makes no object for a plain record."""
+
+    def __init__(self, uid: str, topics: list[str], serialize: Callable[[Any], Any], time_: Callable[[], int | None]) -> None:
+        super().__init__(uid, topics, serialize)
+        self._time = time_
+        self._allowed = -1  # a timestamp that is known not to be too far ahead, so that the clock is rarely read
+
+    def put(self, value: Any) -> None:
+        try:
+            result, at = self._serialize(value), self._time()
+            if at is not None and not 0 <= at <= self._allowed:
+                at, self._allowed = writable(at), time.time_ns() // 1_000_000 + MOST_AHEAD // 2
+            if type(result) is ProducerRecord:
+                self._put(result if at is None or result.timestamp is not None else dataclasses.replace(result, timestamp=at))
+            else:
+                key, cell = result if type(result) is tuple else (None, result)
+                self._put_timed(octets(key), octets(cell), at)
+        except USER_CODE as error:
+            blame(error, self._uid)
+            raise

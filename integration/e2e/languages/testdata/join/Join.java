@@ -13,7 +13,7 @@ public class Join {
     }
 
     public static void main(String[] args) throws Exception {
-        var env = StreamExecutionEnvironment.getExecutionEnvironment().enableExactlyOnce();
+        var env = StreamExecutionEnvironment.getExecutionEnvironment();
         var join = read(env, "orders", System.getenv("ORDERS")).joinTable(read(env, "rows", System.getenv("ROWS")));
         if (!Boolean.parseBoolean(System.getenv("WAITS"))) {
             join.waitForTable(false);

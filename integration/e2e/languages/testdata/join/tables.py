@@ -11,7 +11,7 @@ class Row:
     record: str
 
 
-env = hf.StreamExecutionEnvironment().enable_exactly_once()
+env = hf.StreamExecutionEnvironment()
 kafka = {"bootstrap.servers": environ["KAFKA"]}
 orders = env.from_source(hf.KafkaSource(environ["ORDERS"], kafka), uid="orders").key_by(lambda order: order.split("=")[0])
 if "DATABASE" in environ:

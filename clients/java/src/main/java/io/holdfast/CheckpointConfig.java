@@ -14,6 +14,11 @@ public final class CheckpointConfig {
         set("interval", interval + " ms");
     }
 
+    /** Turns checkpoints off, unless a connector or an operator needs them. A restart then loses the records that arrive meanwhile. */
+    public void disableCheckpointing() {
+        setCheckpointInterval(0);
+    }
+
     public void setCheckpointingMode(CheckpointingMode mode) {
         set("mode", mode);
     }

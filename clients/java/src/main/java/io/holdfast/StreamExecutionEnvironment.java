@@ -112,7 +112,7 @@ public final class StreamExecutionEnvironment {
         return this;
     }
 
-    /** Takes a checkpoint at this interval, in ms. */
+    /** Takes a checkpoint at this interval, in ms, instead of every second. */
     public StreamExecutionEnvironment enableCheckpointing(long interval) {
         getCheckpointConfig().setCheckpointInterval(interval);
         return this;
@@ -125,9 +125,8 @@ public final class StreamExecutionEnvironment {
     }
 
     /**
-     * Makes the job exactly-once from end to end ({@code pipeline.exactly-once}). The job takes a checkpoint every second, Kafka
-     * sources start at the earliest offsets, and Kafka sinks write exactly once. These are defaults: an interval, a start or a
-     * guarantee that the program sets stays. The job's first log lines say what each sink guarantees.
+     * Sets {@code pipeline.exactly-once}. A job is exactly-once by default, so the call matters only after the program has chosen
+     * Flink's rules, or if the configuration disables checkpoints. An interval, a start or a guarantee that the program sets stays.
      */
     public StreamExecutionEnvironment enableExactlyOnce() {
         return set("pipeline.exactly-once", "true");

@@ -91,7 +91,6 @@ class LanguagesTest {
         cells.put("inside `top`", yesNo(steps.stream().anyMatch(step -> step.hasBuiltIn() && step.hasOnError())));
         cells.put("generated records", yesNo(hasClass("datagen|generator")));
         cells.put("files of the program", yesNo(!source.hasKafkaSource()));
-        cells.put("no committed offsets", source.getKafkaSource().getStart().getMode().contains("earliest") ? "earliest" : "latest");
         cells.put("at-least-once", yesNo(steps.stream().map(Step::getKafkaSink)
                 .anyMatch(sink -> sink.containsProperties("format") && sink.getGuarantee().equals("at-least-once"))));
         cells.put("`Prefetch`", yesNo(hasMethod("prefetch", MapState.class, MapStateDescriptor.class)));

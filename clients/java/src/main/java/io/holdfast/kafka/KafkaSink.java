@@ -13,7 +13,7 @@ public final class KafkaSink<T> implements Sink<T> {
         this.settings = settings;
     }
 
-    /** Returns a builder for a sink, which by default has no delivery guarantee unless the job is exactly-once. */
+    /** Returns a builder for a sink, which by default has the job's guarantee: exactly-once, unless the job says otherwise. */
     public static <T> KafkaSink<T> builder() {
         return new KafkaSink<>(new Settings<>(io.holdfast.simple.v1.KafkaSink.newBuilder()));
     }

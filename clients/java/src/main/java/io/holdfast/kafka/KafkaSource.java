@@ -14,6 +14,9 @@ import java.util.stream.Collectors;
 
 /** Reads Kafka topics. This class is its own builder. docs/reference/kafka.md lists the properties. */
 public final class KafkaSource<T> implements Source<T, Object, Object> {
+    /** The start of a builder until the program sets one. It is compared by identity. */
+    private static final io.holdfast.simple.v1.Offsets BUILDER_START = OffsetsInitializer.earliest().toProto();
+
     private final Settings<io.holdfast.simple.v1.KafkaSource.Builder> settings;
 
     private KafkaSource(Settings<io.holdfast.simple.v1.KafkaSource.Builder> settings) {
@@ -30,9 +33,14 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
         setTopics(topic).setValueOnlyDeserializer(schema).setProperties(properties);
     }
 
-    /** Returns a builder for a source, which reads from the earliest offsets by default. */
+    /**
+     * Returns a builder for a source. By default it starts at the offsets of its group, or else at the earliest offsets. With Flink's
+     * semantics it ignores the group's offsets.
+     */
     public static <T> KafkaSource<T> builder() {
-        return new KafkaSource<T>().setStartingOffsets(OffsetsInitializer.earliest());
+        KafkaSource<T> source = new KafkaSource<>();
+        source.settings.change().setStart(BUILDER_START);
+        return source;
     }
 
     /** Sets the broker addresses, which the nodes must be able to reach. */
@@ -129,7 +137,11 @@ public final class KafkaSource<T> implements Source<T, Object, Object> {
     /** Returns a source with the settings that apply under the given modes. The environment calls this method. */
     public KafkaSource<T> in(Modes modes) {
         Settings.Snapshot chosen = settings.in(modes, "KafkaSource");
-        KafkaSource<T> source = new KafkaSource<>(new Settings<>(((io.holdfast.simple.v1.KafkaSource) chosen.proto()).toBuilder()));
+        var proto = ((io.holdfast.simple.v1.KafkaSource) chosen.proto()).toBuilder();
+        if (proto.getStart() == BUILDER_START && proto.containsProperties("group.id") && !modes.flink()) {
+            proto.clearStart();
+        }
+        KafkaSource<T> source = new KafkaSource<>(new Settings<>(proto));
         source.settings.setSchema(chosen.schema());
         return source;
     }

@@ -58,6 +58,8 @@ public final class TestOperator {
         long interval = Long.parseLong(flags.get("--checkpoint-interval"));
         if (interval > 0) {
             env.enableCheckpointing(interval, CheckpointingMode.valueOf(constant("--mode")));
+        } else {
+            env.getCheckpointConfig().disableCheckpointing();
         }
         given("--backend").ifPresent(env::setStateBackend);
         given("--checkpoint-dir").ifPresent(env.getCheckpointConfig()::setCheckpointStorage);
