@@ -75,7 +75,7 @@ func (b *builder) window(n job.Node, in *stream, check checker) *stream {
 	switch n.Aggregate {
 	case "top":
 		return apply(holdfast.Top(windowed, n.ID, job.Ranks, holdfast.Descending(number)), n.ID+"-result", func(r holdfast.Ranked[item]) (item, error) {
-			return item{r.Value.Key, fmt.Sprint(w.tag(r.Window, nil), "#", r.Rank), r.Value.N}, nil
+			return item{r.Value.Key, fmt.Sprint(w.tag(r.Window), "#", r.Rank), r.Value.N}, nil
 		})
 	case "count":
 		return results(w, holdfast.AggregateWindow(windowed, n.ID, holdfast.Count[item]()), same)
