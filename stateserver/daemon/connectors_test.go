@@ -84,7 +84,7 @@ func kafkaSection() string {
 		return fmt.Sprintf("| %s | `%s` |\n", of, strings.Join(names, "`, `"))
 	}
 	return "\n## Kafka\n\nThese properties work as in Kafka and librdkafka, with [some differences](kafka.md#properties).\n" +
-		"Nodes refuse file paths such as `ssl.ca.location`, so use `ssl.ca.pem` and the like.\n\n| of | properties |\n| --- | --- |\n" +
+		"Nodes read no files such as `ssl.ca.location`, unless [a program lends them](kafka.md#logins-that-a-program-lends). Use `ssl.ca.pem` and the like.\n\n| of | properties |\n| --- | --- |\n" +
 		row("all sources and sinks", everywhere, nil) + row("all but exactly-once sinks", inPrograms, everywhere) +
 		row("sources", sources, inPrograms) + row("sources in SQL", kafka.SourceProperties(), nil) +
 		row("exactly-once sinks", published, everywhere) + row("other sinks", sinks, inPrograms)

@@ -2,8 +2,11 @@
 // its sink.
 import { fromKafka, main } from "holdfast"
 
-const { KAFKA: bootstrapServers = "", RELAY_FROM = "", RELAY_TO = "", ONCE } = process.env
+const { KAFKA: bootstrapServers = "", RELAY_FROM = "", RELAY_TO = "", ONCE, RELAY_PASSWORD } = process.env
 
-const values = fromKafka({ uid: "in", bootstrapServers, topics: RELAY_FROM })
-values.toKafka({ uid: "out", bootstrapServers, topics: RELAY_TO })
-await main(values.print().job({ name: "relay", exactlyOnce: Boolean(ONCE) }))
+const login = { "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "relay" }
+const properties: Record<string, string> = RELAY_PASSWORD ? { ...login, "sasl.password": RELAY_PASSWORD } : {}
+
+const values = fromKafka({ uid: "in", bootstrapServers, properties, topics: RELAY_FROM })
+values.toKafka({ uid: "out", bootstrapServers, properties, topics: RELAY_TO })
+await main(values.print().job({ name: "relay", ...(ONCE ? { exactlyOnce: true } : {}) }))

@@ -3,13 +3,16 @@
 package connectors
 
 import (
+	"context"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/holdfast-io/holdfast/integration/harness"
 	"github.com/holdfast-io/holdfast/integration/kafka"
@@ -151,5 +154,29 @@ func TestExactlyOnce_AVersionThatFindsNoPositionsRepeatsNothing(t *testing.T) {
 		old.Kill()
 		r.awaitText(r.start("HOLDFAST_RELEASE=v2", "ONCE=1").Log, "sink out: exactly once", "continues at the end")
 		r.check(append(before, r.produce()...))
+	})
+}
+
+func TestExactlyOnce_TheNodesWriteWithThePasswordOfTheProgram(t *testing.T) {
+	const password = "s3cret-of-the-relay"
+	eachRelay(t, func(r *relayRig) {
+		broker, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "in", "out"), kfake.EnableSASL(), kfake.Superuser("PLAIN", "relay", password))
+		require.NoError(r.t, err)
+		r.t.Cleanup(broker.Close)
+		client, err := kgo.NewClient(kgo.SeedBrokers(broker.ListenAddrs()...), kgo.SASL(plain.Auth{User: "relay", Pass: password}.AsMechanism()),
+			kgo.ConsumeTopics("out"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
+		require.NoError(r.t, err)
+		defer client.Close()
+		ctx, cancel := context.WithTimeout(r.t.Context(), harness.Patience())
+		defer cancel()
+		require.NoError(r.t, client.ProduceSync(ctx, &kgo.Record{Topic: "in", Value: []byte("kelp")}).FirstErr())
+		env := []string{"KAFKA=" + broker.ListenAddrs()[0], "RELAY_FROM=in", "RELAY_TO=out", "RELAY_PASSWORD=" + password, "HOLDFAST_JOB_NAME=" + r.name}
+		program := harness.StartProgram(r.t, r.command.Path, r.command.Args, r.cluster.Addresses(), slices.Concat(r.command.Env, env)...)
+		if got := client.PollRecords(ctx, 1).Records(); len(got) != 1 || string(got[0].Value) != "kelp" {
+			r.t.Fatalf("the output is %v, want kelp; the program says:\n%s", got, program.Log())
+		}
+		if shown := r.cluster.MustDescribe(r.name).String() + program.Log(); strings.Contains(shown, password) {
+			r.t.Errorf("the password is in %s", shown)
+		}
 	})
 }

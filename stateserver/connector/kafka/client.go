@@ -56,7 +56,7 @@ func NewClient(resolved map[string]string, opts ...Option) (*Client, error) {
 	c := &Client{settings: defaultSettings(), fenced: func() {}, node: "a node"}
 	resolved = maps.Clone(resolved)
 	maps.DeleteFunc(resolved, ignored)
-	if hasLentFile(resolved) {
+	if take(resolved, lentFiles) != "" {
 		c.settings.ReadFile = func(content string) ([]byte, error) { return []byte(content), nil }
 	}
 	if err := c.settings.lentTable().Parse(resolved); err != nil {

@@ -21,6 +21,9 @@ import (
 // loginWait is how long a node waits for a login. A running program lends it more often than that.
 const loginWait = 15 * time.Second
 
+// lentFiles is a property that marks resolved properties in which the content of each file stands in place of its name.
+const lentFiles = "security.lent-files"
+
 // ErrNoLogin means that no program has lent this node the login of a sink.
 var ErrNoLogin = errors.New("the sink's login belongs to the job's program, which has not lent it to this node; start the program")
 
@@ -87,14 +90,12 @@ func resolveWith(env *connector.Env, given map[string]string, lent map[string][]
 			delete(resolved, name)
 		default:
 			resolved[name] = string(secret)
+			if strings.HasSuffix(name, ".location") {
+				resolved[lentFiles] = "true"
+			}
 		}
 	}
 	return resolved, nil
-}
-
-// hasLentFile reports whether a property names a file. Only a program that lends the file's content may set such a property.
-func hasLentFile(resolved map[string]string) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(resolved)), func(name string) bool { return strings.HasSuffix(name, ".location") })
 }
 
 // Try returns an error if the brokers answer, but would never accept a sink's transactions. `id` is an unused transactional id. The brokers

@@ -10,6 +10,10 @@ import (
 // relay is the job of relay_test.go. It copies a topic and prints the values, and sets nothing on its source or its sink.
 func relay() {
 	env, properties := holdfast.GetExecutionEnvironment(), kafka.Properties{"bootstrap.servers": os.Getenv("KAFKA")}
+	if password := os.Getenv("RELAY_PASSWORD"); password != "" {
+		properties["security.protocol"], properties["sasl.mechanism"] = "SASL_PLAINTEXT", "PLAIN"
+		properties["sasl.username"], properties["sasl.password"] = "relay", password
+	}
 	from := kafka.NewSource(os.Getenv("RELAY_FROM"), properties)
 	if os.Getenv("ON_NODES") != "" {
 		from = from.OnNodes()
