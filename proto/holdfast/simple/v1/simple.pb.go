@@ -3738,7 +3738,7 @@ type KafkaSink struct {
 	Topics []string `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
 	// The properties of docs/guides/kafka.md, with secrets as in S19.
 	Properties map[string]string `protobuf:"bytes,2,rep,name=properties,proto3" json:"properties,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
-	// none, at-least-once or exactly-once. Empty: none.
+	// none, at-least-once or exactly-once. Empty: the guarantee of the job.
 	Guarantee     string `protobuf:"bytes,3,opt,name=guarantee,proto3" json:"guarantee,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
