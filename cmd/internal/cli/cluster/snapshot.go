@@ -237,8 +237,8 @@ with the same file. With --dir, the command creates a local cluster of --nodes n
 The result is a NEW cluster with its own id: nodes of the old cluster cannot connect to it,
 and all attempts of the old cluster have ended. A job with checkpoints resumes from the newest
 completed checkpoint in the file, provided that the checkpoint's files still exist. A job
-without checkpoints on the memory backend resumes from its state in the file, and starts
-reading where its source properties say. All other jobs are SUSPENDED with STATE_LOST.
+without checkpoints on the memory backend resumes from its state in the file, and its
+Kafka sources continue at the end. All other jobs are SUSPENDED with STATE_LOST.
 
 Make sure that no node of the old cluster runs any more: operators that still reach one
 would continue there. Kafka may contain more output of exactly-once sinks than the file
