@@ -49,7 +49,7 @@ func (w WatermarkStrategy[T]) WithIdleness(after time.Duration) WatermarkStrateg
 	return w
 }
 
-// WithQuiet sets how long all splits must have been idle before the clock advances event time, so that the last window closes. The
+// WithQuiet sets how long all splits must have been idle before the clock closes the windows whose results can be replaced. The
 // default is 10 seconds; [Never] turns this off.
 func (w WatermarkStrategy[T]) WithQuiet(after time.Duration) WatermarkStrategy[T] {
 	w.settings.Quiet = after
@@ -68,11 +68,11 @@ func (w WatermarkStrategy[T]) WithWatermarkAlignment(group string, maxDrift time
 // result, but a partition without records keeps all windows open, unless the partition's source uses
 // [WatermarkStrategy.WithIdleness].
 //
-// By default the clock also closes windows, and records that arrive afterwards revise the results of those windows: see [Revision].
+// By default the clock also closes the windows whose results can be replaced, and later records revise those: see [Revision].
 func (e *StreamExecutionEnvironment) EnableStrictTime() { e.job.StrictTime = true }
 
-// SetMaxIdleLag sets how long the state of closed windows is kept when one partition is silent while others deliver records. During
-// this time, records from the silent partition can still revise those windows. SetMaxIdleLag sets pipeline.max-idle-lag, which is 5
+// SetMaxIdleLag sets how long final results and event-time timers wait for a silent partition while others deliver records. After
+// that, the partition's records are late if they lag by more than this. SetMaxIdleLag sets pipeline.max-idle-lag, which is 5
 // minutes by default.
 func (e *StreamExecutionEnvironment) SetMaxIdleLag(lag time.Duration) {
 	e.job.MaxIdleLag = lag

@@ -215,14 +215,14 @@ class Settings:
 
     def enable_strict_time(self) -> Any:
         """Lets only records move event time, as in Flink: each window has one result, and a silent partition holds time back. By
-        default the clock closes windows too, and records that come afterwards revise the results of those windows
+        default the clock also closes the windows whose results can be replaced, and later records revise those
         (docs/guides/time.md)."""
         self.strict_time = True
         return self
 
     def set_max_idle_lag(self, lag: Duration) -> Any:
-        """Sets how long the state of closed windows is kept when one partition is silent while others deliver records. During
-        this time, records from the silent partition can still revise those windows. The default is 5 minutes. This setting has no
+        """Sets how long final results and event-time timers wait for a silent partition while others deliver records. After
+        that, the partition's records are late if they lag by more than this. The default is 5 minutes. This setting has no
         effect in strict time."""
         self._max_idle_lag = milliseconds("the max idle lag", lag)
         return self
