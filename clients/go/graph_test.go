@@ -110,6 +110,7 @@ func TestExecute_TellsWhatIsWrongBeforeAnythingRuns(t *testing.T) {
 		}},
 		{"backend", "backend", func(env *StreamExecutionEnvironment) { numbers(env, "s"); env.SetStateBackend(nil) }},
 		{"exactly-once without checkpoints", `operator "k": the delivery guarantee exactly-once needs checkpoints, but the job has none; enable them (EnableCheckpointing, execution.checkpointing.interval), or use the guarantee none`, func(env *StreamExecutionEnvironment) {
+			env.DisableCheckpointing()
 			SinkTo(numbers(env, "s"), "k", onceSink("kafka"), SimpleStringSerializer)
 		}},
 		{"source options", "negative", func(env *StreamExecutionEnvironment) {

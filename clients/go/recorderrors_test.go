@@ -252,7 +252,7 @@ func TestRecordErrors_DeadLetterTopicOfTheSource(t *testing.T) {
 		}
 		last := spec.GetOperators()[len(spec.GetOperators())-1]
 		if last.GetUid() != "orders-dead-letters" || last.GetInputs()[0].GetOperatorUid() != "orders" || last.GetSink().GetTopics()[0] != "broken" ||
-			last.GetSink().GetDeliveryGuarantee() != holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_AT_LEAST_ONCE ||
+			last.GetSink().GetDeliveryGuarantee() != holdfastv1.DeliveryGuarantee_DELIVERY_GUARANTEE_EXACTLY_ONCE ||
 			spec.GetRecordErrorAction() != holdfastv1.RecordErrorAction_RECORD_ERROR_ACTION_DEAD_LETTER {
 			t.Errorf("the specification is %v", spec)
 		}

@@ -70,7 +70,7 @@ func TestThrough_Refusals(t *testing.T) {
 	for want, build := range map[string]func(env *StreamExecutionEnvironment){
 		"the topic of Through is nil": func(env *StreamExecutionEnvironment) { KeyBy(numbers(env, "s"), itself).Through(nil) },
 		"the job has none; enable them (EnableCheckpointing": func(env *StreamExecutionEnvironment) {
-			env.job.Checkpoint.IntervalMs = 0
+			env.DisableCheckpointing()
 			KeyBy(numbers(env, "s"), itself).Through(between("t"))
 		},
 		`the output of operator "m" cannot go through a topic: chan int`: func(env *StreamExecutionEnvironment) {
@@ -90,9 +90,6 @@ func TestThrough_Refusals(t *testing.T) {
 			KeyBy(s, itself).Through(between("t"))
 			KeyBy(s, itself).Through(between("t"))
 		},
-		"sasl.password is a secret in clear": func(env *StreamExecutionEnvironment) {
-			KeyBy(numbers(env, "s"), itself).Through(kafka.NewTopic("t", kafka.Properties{"bootstrap.servers": "k:1", "sasl.password": "x"}))
-		},
 	} {
 		env := GetExecutionEnvironment()
 		env.EnableCheckpointing(time.Second)
@@ -109,5 +106,23 @@ func TestTopic_TheNodesHavePropertiesOfTheirOwn(t *testing.T) {
 	s, err := topic.Sink(sink.ExactlyOnce).Spec()
 	if err != nil || s.Properties["sasl.password"] != "${env:HOLDFAST_SECRET_K}" || s.Properties["sasl.username"] != "u" {
 		t.Errorf("got %v, %v", s.Properties, err)
+	}
+}
+
+func TestThrough_LendsThePasswordOfItsTopic(t *testing.T) {
+	env := GetExecutionEnvironment()
+	KeyBy(numbers(env, "s"), itself).Through(kafka.NewTopic("t", kafka.Properties{"bootstrap.servers": "k:1", "sasl.password": "hunter2"}))
+	spec, err := env.job.Spec("job")
+	require.NoError(t, err)
+	lent := ""
+	for _, n := range env.job.Nodes {
+		if lender, ok := n.SinkConnector().(sink.Lender); ok {
+			secrets, err := lender.Secrets(t.Context(), true)
+			require.NoError(t, err)
+			lent = string(secrets["sasl.password"])
+		}
+	}
+	if lent != "hunter2" || strings.Contains(spec.String(), "hunter2") {
+		t.Errorf("the program lends %q, and the job is %v", lent, spec)
 	}
 }

@@ -173,7 +173,8 @@ func TestRule12_1_WhatCanNeverBePublishedFails(t *testing.T) {
 		record sink.Record
 		want   string
 	}{
-		"topic":     {sink.Record{Topic: "Other"}, `sink "sink": a record names the topic "Other", but the sink declares ["out" "other" "third"]: the host publishes to declared topics only, so declare the topic (kafka.Sink.WithTopics)`},
+		"topic": {sink.Record{Topic: "Other"}, `sink "sink": a record names the topic "Other", but the sink declares ["out" "other" "third"]: the host publishes to declared topics only, so declare the topic (kafka.Sink.WithTopics). ` +
+			"If the topics are not known in advance, give the sink the guarantee at-least-once, which may repeat records"},
 		"partition": {sink.Record{Partition: new(int32(-2))}, `sink "sink": a record names the partition -2; expected a partition number, or nil to partition by key`},
 		"header":    {sink.Record{Headers: []sink.Header{{Key: "\xff"}}}, `sink "sink": a record has a header whose name "\xff" is not valid UTF-8, which Kafka requires`},
 	} {
