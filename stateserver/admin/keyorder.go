@@ -23,8 +23,13 @@ func withUnsortedKeys(spec *holdfastv1.JobSpec) *holdfastv1.JobSpec {
 // continuesUnsortedKeys reports whether a submission offers to sort keys whose state was stored unsorted. `restored` describes the
 // snapshot that the submission names.
 func continuesUnsortedKeys(view *coordinator.View, spec *holdfastv1.JobSpec, r *holdfastv1.SubmitRequest, restore *internalv1.Restore, restored *holdfastv1.JobSpec) bool {
-	if id, unknown := view.JobID(spec.Name); unknown == nil && knownVersion(view, spec, r, view.Describe(id)) != nil {
-		return false
+	if id, unknown := view.JobID(spec.Name); unknown == nil {
+		switch d := view.Describe(id); {
+		case knownVersion(view, spec, r, d) != nil:
+			return false
+		case knownVersion(view, withUnsortedKeys(spec), r, d) != nil: // it stays that version, also after one with sorted keys has replaced it
+			return true
+		}
 	}
 	before := continuedJob(view, withUnsortedKeys(spec), r, restore, restored)
 	return !traits.SortsKeys(before) && slices.ContainsFunc(spec.Operators, func(o *holdfastv1.Operator) bool {
