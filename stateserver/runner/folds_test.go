@@ -101,6 +101,9 @@ func TestFold_ALateValueIsInItsResult(t *testing.T) {
 	p := newProgram(t, b.plan(`job_name: "late"
 		steps { kafka_source { topics: "in" BROKER start { mode: "earliest-offset" } with_keys: true watermarks { idle_ms: 1 never_quiet: true } } }`+
 		foldSteps(`assigner { gap_ms: 10 } allowed_lateness_ms: 60000`)), summing())
+	for _, in := range p.plan.Steps[len(p.plan.Steps)-1].Inputs {
+		in.Revisions = true // the results would otherwise wait for the empty partition
+	}
 	p.start(c.Addresses()...)
 	p.await("print", 2)
 	write("4", 1008)

@@ -39,7 +39,8 @@ async function until(condition: () => boolean): Promise<void> {
 /** Runs a job that does not end while `f` looks at what it puts out. */
 async function during<T>(stream: hf.Stream<T>, f: (got: T[]) => Promise<void>, name = unique()): Promise<void> {
   const [got, stop] = [[] as T[], new AbortController()]
-  const job = stream.forEach((values) => void got.push(...values)).job({ name, checkpointInterval: 200 })
+  const each = stream.withRevisions() // so that the clock closes windows
+  const job = each.forEach((values) => void got.push(...values)).job({ name, checkpointInterval: 200 })
   const stopped = assert.rejects(run(job, { signal: stop.signal }), { reason: "STOPPED" })
   try {
     await Promise.race([f(got), stopped])
