@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/status"
 
 	"github.com/holdfast-io/holdfast/integration/generated/job"
 	"github.com/holdfast-io/holdfast/integration/generated/reference"
@@ -430,8 +431,13 @@ func (x *run) lacks(checkpoint *holdfastv1.Checkpoint, round int) string {
 		}
 	}
 	for _, n := range x.Job.Nodes {
-		if n.Kind == job.TableJoin && !x.Job.Provisional(n.ID) && x.waitsForTable(checkpoint, n) {
-			return "values may still wait for the table of " + n.ID
+		if n.Kind != job.TableJoin || x.Job.Provisional(n.ID) {
+			continue
+		}
+		if waits, err := x.waitsForTable(n); err != nil {
+			return fmt.Sprintf("the state of %s is not readable: %s", n.ID, status.Code(err))
+		} else if waits {
+			return "values still wait for the table of " + n.ID
 		}
 	}
 	return ""
@@ -451,16 +457,21 @@ func (x *run) awaitsRows(round int) bool {
 	})
 }
 
-// waitsForTable reports whether a checkpoint may have values that wait for the table of a join. After the next start they would be joined
-// with newer rows. No watermark shows this in a hasty job, or in a round in which time stands still.
-func (x *run) waitsForTable(checkpoint *holdfastv1.Checkpoint, join job.Node) bool {
-	state := &holdfastv1.StateSelector{Job: x.request.Name, OperatorUid: join.ID, StateName: "left-values", CheckpointId: checkpoint.GetId()}
+// waitsForTable reports whether the newest checkpoint has values that wait for the table of a join. After the next start they would be
+// joined with newer rows. No watermark shows this in a hasty job, or in a round in which time stands still.
+func (x *run) waitsForTable(join job.Node) (bool, error) {
+	d, err := x.describe(0) // a periodic checkpoint may have replaced the one that the test has triggered
+	if err != nil {
+		return false, err
+	}
+	newest := d.GetSummary().GetLatestCompletedCheckpoint()
+	state := &holdfastv1.StateSelector{Job: x.request.Name, OperatorUid: join.ID, StateName: "left-values", CheckpointId: newest}
 	var waiting *holdfastv1.ScanResponse
-	err := x.cluster.On(0, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
+	err = x.cluster.On(0, func(ctx context.Context, conn *grpc.ClientConn) (err error) {
 		waiting, err = holdfastv1.NewStateServiceClient(conn).Scan(ctx, &holdfastv1.ScanRequest{State: state, KeysOnly: true})
 		return err
 	})
-	return err != nil || len(waiting.GetEntries()) > 0
+	return len(waiting.GetEntries()) > 0, err
 }
 
 // needsTime reports whether a node, or one after it, has results that depend on the node's watermark.
