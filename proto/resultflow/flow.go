@@ -77,8 +77,8 @@ type Operator struct {
 type verdict uint8
 
 const (
-	// unread results have no consumer. The function that makes them may have effects, so they count as refused.
-	unread verdict = iota
+	// Results without a consumer have no verdict. The function that makes them may have effects, so they count as refused.
+	_ verdict = iota
 	// tolerated results wait until they are final.
 	tolerated
 	// replaced results go to an upsert table or are printed.

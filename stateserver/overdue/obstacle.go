@@ -24,7 +24,8 @@ func obstacle(spec *holdfastv1.JobSpec, flow map[string]*resultflow.Operator, li
 	for _, o := range spec.Operators {
 		op := flow[o.Uid]
 		takesGuess := slices.ContainsFunc(op.Inputs, func(in resultflow.Input) bool { return in.Provisional && guesses[in.From] })
-		guesses[op] = takesGuess && !(op.HasEventWindows() && o.WaitsForData) || resultflow.UsesEventTime(o.Definition) && !o.WaitsForData
+		settles := op.HasEventWindows() && o.WaitsForData
+		guesses[op] = takesGuess && !settles || resultflow.UsesEventTime(o.Definition) && !o.WaitsForData
 		switch {
 		case resultflow.HasOwnTimers(o) && (!o.WaitsForData || op.TimeWait(resultflow.Settings{}) != resultflow.Forever):
 			return fmt.Sprintf("the timers of %q would fire too", o.Uid)
