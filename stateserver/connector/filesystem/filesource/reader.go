@@ -345,7 +345,8 @@ func (r *reader) leave(f *file, cause error) (err error) {
 	r.logInferred(f)
 	done := finished{version: uint16(hash(f.Version))}
 	if !f.losesDigest && errors.Is(cause, io.EOF) { // after a gap, a later version cannot be continued
-		if done.read = c.Read; !c.Read.isKnown() { // release 0.6.0 has begun the file
+		done.read = c.Read
+		if !c.Read.isKnown() { // release 0.6.0 has begun the file
 			done.size = f.Size
 		}
 	}
