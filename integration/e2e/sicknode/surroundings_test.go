@@ -33,7 +33,8 @@ func TestSurroundings_ANodeOutlivesTheReaderOfItsLog(t *testing.T) {
 		if n.Index != 2 {
 			return []string{"env"}
 		}
-		return []string{"bash", "-c", `exec 2> >(true) && wait $! && exec "$@"`, "bash"}
+		// The node starts once a write to its log fails.
+		return []string{"bash", "-c", `exec 2> >(true); while (printf . >&2); do sleep 0.01; done; exec "$@"`, "bash"}
 	}})
 	c.Kill(0)
 	c.CommandLine().Must("list") // the other two nodes are needed for that
